@@ -17,6 +17,7 @@ const patternSchema = v.pipe(v.string(), v.maxLength(64 * IGNORE_RULE_LENGTH_MAX
 const recordSchema = v.object({
   /** The id of the folder that wrote it. */
   folder: v.string(),
+  /** One with neither names nor patterns is itself ignored, and is listed for its identity. */
   directories: v.array(
     v.object({
       path: v.string(),

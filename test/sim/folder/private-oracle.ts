@@ -16,10 +16,6 @@ interface Reason extends Rule {
   readonly isOfDirectory: boolean;
   /** The daemon knew the rule, and has been off ever since the rule matched the file. */
   readonly isUnseen: boolean;
-  /** It names no path, and the file's directory was ignored already, so no scan need have read that. */
-  readonly isUnread: boolean;
-  /** The directory has been outside the folder since. */
-  readonly hasLeft?: boolean;
 }
 
 export class PrivateOracle {
@@ -42,7 +38,7 @@ export class PrivateOracle {
     { isNegated, isUnseen }: { isNegated: boolean; isUnseen: boolean },
   ): void {
     if (!isUnseen) this.#reasons = this.#reasons.map((reason) => ({ ...reason, isUnseen }));
-    const added: Omit<Reason, 'isUnread'>[] = [];
+    const added: Reason[] = [];
     for (const rule of rules) {
       const matcher = ignore().add(rule.pattern);
       const inner = path.slice(rule.prefix?.length);
@@ -51,8 +47,7 @@ export class PrivateOracle {
       if (matcher.ignores(inner) && (isOfDirectory || !isNegated || rule.source === 'local'))
         added.push({ ...rule, isOfDirectory, isUnseen });
     }
-    const isClosed = [...this.#reasons, ...added].some(({ isOfDirectory }) => isOfDirectory);
-    for (const reason of added) this.#reasons.push({ ...reason, isUnread: isClosed && !reason.pattern.includes('/') });
+    this.#reasons.push(...added);
   }
 
   /** A command of its user has listed the file, or a directory above it. */
@@ -60,21 +55,12 @@ export class PrivateOracle {
     this.#reasons = [];
   }
 
-  /** No later scan can know that the file was there, or which rules the daemon had. */
+  /**
+   * No later scan can know that the file was there, or which rules the daemon had. A file that no daemon has seen under
+   * its rule is like one that its user has written outside the folder.
+   */
   onTraceLost(): void {
     this.#reasons = this.#reasons.filter(({ isUnseen }) => !isUnseen);
-  }
-
-  /** No daemon has run while the file was under its rule. It might as well have been written outside the folder. */
-  onMovedAway(): void {
-    this.onTraceLost();
-    this.#reasons = this.#reasons.map((reason) => ({ ...reason, hasLeft: true }));
-  }
-
-  /** A new installation knows neither the former rules nor an unread directory that has left, which is new to it. */
-  onReinstalled(): void {
-    this.onTraceLost();
-    this.#reasons = this.#reasons.filter(({ isUnread, hasLeft }) => !(isUnread && hasLeft));
   }
 
   /** A user who renames an ignored directory means to sync it. */

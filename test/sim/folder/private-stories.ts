@@ -240,7 +240,7 @@ class Story {
     if (from) bob.computer.fs.remove(from);
     else bob.computer.fs.add(to, this.#directory);
     this.#oracle.onDirectoryRenamedByUser();
-    this.#oracle.onMovedAway();
+    this.#oracle.onTraceLost();
     return from ? `bob moves ${from} out of the folder` : `bob moves it back as ${to}`;
   }
 
@@ -268,7 +268,7 @@ class Story {
     computer.reinstall();
     computer.record = { ...computer.record, localRules: [] };
     computer.start();
-    this.#oracle.onReinstalled();
+    this.#oracle.onTraceLost();
     return 'bob reinstalls';
   }
 

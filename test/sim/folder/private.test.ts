@@ -740,6 +740,22 @@ for (const line of ['site', 'sub'])
     assert.equal([published(script), troubles(bob)], [['site/sub/new', 'site/sub/page'], [RULE]]);
   });
 
+play('an ignored directory that is outside the folder at a reinstall waits when it returns', {}, async (script) => {
+  const { sim, bob } = script;
+  await bob.configure({ localRules: ['build', '.env'] });
+  put(bob, { 'build/.env': 'secret' });
+  await sim.rest();
+  const directory = bob.computer.fs.find('build')!;
+  bob.computer.fs.remove('build');
+  bob.computer.reinstall();
+  bob.computer.record = { ...bob.computer.record, localRules: [] };
+  bob.computer.start();
+  await sim.rest();
+  bob.computer.fs.add('output', directory);
+  await sim.rest();
+  assert.equal([published(script), troubles(bob)], [[], ['output']]);
+});
+
 for (let seed = 1; seed <= 30; seed++)
   test(`no private file is published in a random history (seed ${seed})`, storyOf(seed));
 

@@ -9,9 +9,9 @@ import type { FolderContext } from '../base/folder-context.ts';
 import type { Origin, PrivateEntry, Sibling } from '../base/sibling.ts';
 import { PathRecords } from '../database/path-records.ts';
 import type { GitignoreFiles } from './gitignore-files.ts';
-import { identityKey, rootKey } from './identity.ts';
+import { directoryKey, identityKey, inodeOfKey, rootKey } from './identity.ts';
 import { markLike, UNREAD, unreadMark } from './mark.ts';
-import { DIRECTORIES_PER_PATH_MAX } from './mark-table.ts';
+import { DIRECTORIES_PER_PATH_MAX, type DirectoryId } from './mark-table.ts';
 import type { PrivateFiles } from './private-files.ts';
 
 type Arrival = Origin & { readonly folderId: string };
@@ -77,6 +77,26 @@ export class Crossings {
     const known = this.#marked.all.get(key);
     if (known?.path !== path && this.#privateFiles.table.at(path))
       this.#marked.set(key, { ...known, path, birth: stat.birth });
+  }
+
+  /** The ignored directories that have marks, for the record of private paths. */
+  get markedDirectories(): { readonly path: string; readonly identity: DirectoryId }[] {
+    return [...this.#marked.all].map(([key, { path, birth }]) => ({
+      path,
+      identity: { inode: inodeOfKey(key), birth },
+    }));
+  }
+
+  /** Rises whenever `markedDirectories` changes. */
+  get changeCount(): number {
+    return this.#marked.changeCount;
+  }
+
+  /** Takes over a marked directory from another database. If it is absent, the rules that it had are unknown here. */
+  onRecorded(path: string, { inode, birth }: DirectoryId): void {
+    const stat = this.#privateFiles.stat(path);
+    if (birth === NO_BIRTH || (stat?.inode === inode && stat.birth === birth)) return;
+    this.#marked.set(directoryKey({ inode, birth }), { path, birth, hasMissedRules: true });
   }
 
   /** Notes the ignored directories that the scan after a change of the rules has not found. */

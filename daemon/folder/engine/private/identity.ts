@@ -9,6 +9,11 @@ export function identityKey(entry: Local | Stat): string {
   return `/${entry.inode}/${birth === '' || birth === NO_BIRTH || entry.kind === 'link' ? fallback : birth}`;
 }
 
+/** Returns the `identityKey` of a directory that has a birth time. */
+export function directoryKey({ inode, birth }: Pick<Stat, 'inode' | 'birth'>): string {
+  return `/${inode}/${birth}`;
+}
+
 export function inodeOfKey(key: string): string {
   return key.split('/')[1]!;
 }

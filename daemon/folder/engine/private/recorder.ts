@@ -18,6 +18,8 @@ import {
   readPrivateRecord,
 } from '../../rules/private-record.ts';
 import type { FolderContext } from '../base/folder-context.ts';
+import type { Crossings } from './crossings.ts';
+import type { Exclusions } from './exclusions.ts';
 import { isEntryName, mergeMarks, type PrivateMark, UNREAD, unreadMark } from './mark.ts';
 import type { MarkTable } from './mark-table.ts';
 import type { WaitingEntries } from './waiting-entries.ts';
@@ -25,6 +27,7 @@ import type { WaitingEntries } from './waiting-entries.ts';
 export class Recorder {
   readonly #workspace: FolderContext;
   readonly #table: MarkTable;
+  readonly #crossings: Crossings;
   readonly #waiting: WaitingEntries;
   /** The stamp of the group's record when it was last read or written. */
   #stamp: string | undefined;
@@ -33,9 +36,10 @@ export class Recorder {
   /** The record is another folder's, and this one has not taken over its paths. */
   #isForeign = false;
 
-  constructor(workspace: FolderContext, table: MarkTable, waiting: WaitingEntries) {
+  constructor(workspace: FolderContext, { privateFiles, crossings }: Exclusions, waiting: WaitingEntries) {
     this.#workspace = workspace;
-    this.#table = table;
+    this.#table = privateFiles.table;
+    this.#crossings = crossings;
     this.#waiting = waiting;
   }
 
@@ -114,7 +118,8 @@ export class Recorder {
   /** Returns a text that changes whenever the record's content may. */
   #version(): string {
     const { stoppedChangeCount } = this.#workspace.trees.withdrawals;
-    return JSON.stringify([this.#table.changeCount, this.#waiting.changeCount, stoppedChangeCount, this.#ownRules()]);
+    const counts = [this.#table, this.#crossings, this.#waiting].map(({ changeCount }) => changeCount);
+    return JSON.stringify([counts, stoppedChangeCount, this.#ownRules()]);
   }
 
   /** The rules that only this daemon knows. They cover the files that are created after its last scan. */
@@ -141,7 +146,8 @@ export class Recorder {
       const { names } = getOrInsert(waiting, parentOf(path), () => ({ ...atRoot([]), path: parentOf(path) }));
       names.push(isDirectory ? `${leafName(path)}/` : leafName(path));
     }
-    return [...directories, ...waiting.values()].filter(({ names, patterns }) => names.length + patterns.length > 0);
+    const ignored = this.#crossings.markedDirectories.map((directory) => ({ ...directory, names: [], patterns: [] }));
+    return [...[...directories, ...waiting.values()].filter(hasEntries), ...ignored];
   }
 
   /** Marks a record's entries. A pattern that is a local rule here too needs no mark. */
@@ -151,6 +157,7 @@ export class Recorder {
     const reason = { rule: MESSAGES.recordedRule, ...(!isOwnGroup && { groupId }) };
 
     for (const { path: directory, identity, names, patterns } of directories) {
+      if (identity && !hasEntries({ names, patterns })) this.#crossings.onRecorded(directory, identity);
       const add = (name: string, mark: PrivateMark): void => {
         const path = join(directory, name);
         this.#table.set(path, mergeMarks(this.#table.at(path), mark), identity);
@@ -160,4 +167,8 @@ export class Recorder {
       if (unknown.length > 0) add(UNREAD, unreadMark(unknown.map((unread) => ({ ...reason, ...unread }))));
     }
   }
+}
+
+function hasEntries({ names, patterns }: Pick<RecordedDirectory, 'names' | 'patterns'>): boolean {
+  return names.length + patterns.length > 0;
 }

@@ -106,7 +106,7 @@ export class Workspace {
     this.exclusions = new Exclusions(this);
     this.waitingEntries = new WaitingEntries(this, this.exclusions.privateFiles.lookBack);
     this.confirmations = new Confirmations(this, this.exclusions, this.waitingEntries);
-    this.recorder = new Recorder(this, this.exclusions.privateFiles.table, this.waitingEntries);
+    this.recorder = new Recorder(this, this.exclusions, this.waitingEntries);
     this.marker = new Marker(this.disk, this.groupId, id);
   }
 
