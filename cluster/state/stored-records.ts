@@ -325,6 +325,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(TABLE.watchRules, ['text', 'text'], (resolver, [, group, user]) =>
     resolver.state.addWatchRules(resolver.group(group), resolver.user(user)),
   ),
+  loader(TABLE.watchMarks, ['text', 'text'], (resolver, [, group, user]) =>
+    resolver.state.addWatchMarks(resolver.group(group), resolver.user(user)),
+  ),
   loader(TABLE.keeper, ['text', 'text', 'text'], (resolver, [, group, user, fingerprint]) =>
     addKeeper(resolver.state, resolver.group(group), resolver.daemon(user, fingerprint)),
   ),

@@ -179,8 +179,11 @@ export const folderReportSchema = v.strictObject({
   write_back: since(RULES_SINCE.diskReports, v.optional(v.literal(true))),
   /** The folder is the store's, and has no room for some of the group's files. */
   full: since(RULES_SINCE.diskReports, v.optional(v.literal(true))),
-  /** Whether the folder is a watch with a local rule or a waiting file. Sent with the modes `send` and `off`. */
-  watch_rules: since(RULES_SINCE.watchRules, v.optional(v.boolean())),
+  /**
+   * Whether the folder is a watch with a local rule or a waiting file. `group`: it has neither, but it has files that
+   * the group's rules may keep private. Sent with the modes `send` and `off`.
+   */
+  watch_rules: since(RULES_SINCE.watchRules, v.optional(v.union([v.boolean(), v.literal('group')]))),
 });
 
 /** The daemons that confirmed their copy, as indexes in `proof.confirmers`. */

@@ -54,6 +54,7 @@ export const TABLE = {
   retirement: 61,
   gatewayKeys: 62,
   watchRules: 63,
+  watchMarks: 69,
   storeAccount: 80,
   storeChoice: 81,
   displayName: 70,
@@ -217,6 +218,8 @@ export class Group extends StateRecord {
    * record outlasts the watch, its computer and the membership. Since rules 13.
    */
   watchRules: Map<string, StateRecord> | null = null;
+  /** Likewise, the users who have had an ignored file in a watch. They join `watchRules` when a group's rule ends. */
+  watchMarks: Map<string, StateRecord> | null = null;
   #counts: GroupCounts | null = null;
 
   constructor({ id, number, createdAt, epoch }: Pick<Group, 'id' | 'number' | 'createdAt' | 'epoch'>, owner: User) {

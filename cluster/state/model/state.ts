@@ -264,11 +264,12 @@ export class State extends Callers {
       'a user goes alone',
     );
     this.signOn.removeStandingOf(user);
-    for (const { watchRules } of this.groups.values()) {
-      const record = watchRules?.get(user.id);
-      if (record) this.records.delete(record);
-      watchRules?.delete(user.id);
-    }
+    for (const { watchRules, watchMarks } of this.groups.values())
+      for (const byUser of [watchRules, watchMarks]) {
+        const record = byUser?.get(user.id);
+        if (record) this.records.delete(record);
+        byUser?.delete(user.id);
+      }
     this.records.delete(user);
     this.users.delete(user.id);
     this.displayNames.set({ kind: 'user', id: user.id }, null);
@@ -316,6 +317,13 @@ export class State extends Callers {
     group.watchRules.set(user.id, this.records.insertFixed([TABLE.watchRules, group.id, user.id]));
   }
 
+  /** Records that the user has had an ignored file in a watch of the group. Idempotent. */
+  addWatchMarks(group: Group, user: User): void {
+    group.watchMarks ??= new Map();
+    if (group.watchMarks.has(user.id)) return;
+    group.watchMarks.set(user.id, this.records.insertFixed([TABLE.watchMarks, group.id, user.id]));
+  }
+
   addGroup(group: Group): void {
     this.groups.set(group.id, group);
     if (!this.records.isLoading) this.groupsInOrder.insert(group.id, group);
@@ -335,7 +343,8 @@ export class State extends Callers {
     invariant(group.storeMember === null, 'a group ends without the store');
     if (group.storeChoice) this.records.delete(group.storeChoice);
     for (const retirement of group.retirements?.values() ?? []) this.records.delete(retirement);
-    for (const record of group.watchRules?.values() ?? []) this.records.delete(record);
+    for (const byUser of [group.watchRules, group.watchMarks])
+      for (const record of byUser?.values() ?? []) this.records.delete(record);
     this.records.delete(group);
     group.owner.ownedGroups--;
     this.groups.delete(group.id);

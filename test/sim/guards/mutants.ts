@@ -884,6 +884,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [PRIVACY, 'after a local rule in a watch'],
   },
   {
+    name: "the end of a group's rule is not recorded for former watches",
+    file: 'cluster/state/rules/groups/ignore-rules.ts',
+    find: 'state.addWatchRules(group, state.users.get(userId)!);',
+    replace: 'void userId;',
+    test: [PRIVACY, "a group's rule has ended since the reinstall"],
+  },
+  {
     name: "a watch's waiting file is not recorded",
     file: 'daemon/folder/engine/apply/committer.ts',
     find: "record.mode === 'send' && confirmations.hasWaiting",

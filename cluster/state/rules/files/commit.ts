@@ -120,8 +120,10 @@ function recordReport(tx: Transaction, group: Group, folder: Folder, commit: Com
   Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state });
   folder.isWriteBack = commit.folder.write_back === true;
   folder.isFull = commit.folder.full === true;
-  folder.hasWatchRules = commit.folder.watch_rules ?? null;
+  const { watch_rules = null } = commit.folder;
+  folder.hasWatchRules = watch_rules === 'group' ? false : watch_rules;
   if (folder.hasWatchRules) tx.state.addWatchRules(group, folder.daemon.user);
+  if (watch_rules === 'group') tx.state.addWatchMarks(group, folder.daemon.user);
 
   // Both fields came with the state, in rules 4, and stay 0 for a folder that reports none.
   if (state === null) {

@@ -42,6 +42,12 @@ export const ignoreRules = {
     for (const rule of tree.rules.splice(0)) state.records.delete(rule);
     for (const [position, pattern] of after.entries()) addIgnoreRule(state, tree, position, pattern);
     raiseRevision(state, group);
+
+    // A watch whose installation is gone cannot make the uncovered files wait, so its successor must ask.
+    const isNegation = (pattern: string): boolean => pattern.startsWith('!');
+    if (add.some(isNegation) || before.some((pattern) => !isNegation(pattern) && !patterns.has(pattern)))
+      for (const userId of [...(group.watchMarks?.keys() ?? [])].sort())
+        state.addWatchRules(group, state.users.get(userId)!);
     tx.emit({ type: 'ignore_rules_changed', group_id: group.id, user_id: user.id, added: add, removed: remove });
   },
 } satisfies Partial<Rules>;

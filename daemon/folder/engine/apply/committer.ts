@@ -405,10 +405,14 @@ export class Committer {
     return this.#isDeclaring(starting) ? starting : report;
   }
 
-  /** Reports whether the folder is a watch that keeps files private in a way that a reinstall would forget. */
-  #holdsBackInWatch(): boolean {
-    const { record, confirmations } = this.#workspace;
-    return hasWatchRules(record) || (record.mode === 'send' && confirmations.hasWaiting);
+  /**
+   * Reports whether the folder is a watch that keeps files private in a way that a reinstall would forget.
+   * @returns `group` if a reinstall would forget them only once the group's rules have changed.
+   */
+  #holdsBackInWatch(): boolean | 'group' {
+    const { record, confirmations, exclusions } = this.#workspace;
+    if (hasWatchRules(record) || (record.mode === 'send' && confirmations.hasWaiting)) return true;
+    return record.mode === 'send' && !exclusions.privateFiles.table.isEmpty && 'group';
   }
 
   /**
@@ -431,6 +435,6 @@ function reportKey({ mode, applied, state, versions, write_back, full, watch_rul
   const words: unknown[] = [mode, applied, state, versions];
   if (write_back) words.push('write-back');
   if (full) words.push('full');
-  if (watch_rules !== undefined) words.push(watch_rules ? 'rules' : 'no-rules');
+  if (watch_rules !== undefined) words.push(`rules:${watch_rules}`);
   return words.join(' ');
 }

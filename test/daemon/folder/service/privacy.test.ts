@@ -208,6 +208,27 @@ for (const [cause, makeWait] of Object.entries(WAITS))
     assert.equal((await bob.call('preview_watch', request)).unpublished, ['letter']);
   });
 
+for (const change of [
+  { add: [], remove: ['letter'] },
+  { add: ['!letter'], remove: [] },
+])
+  test(`a new watch asks if a group's rule has ended since the reinstall: ${JSON.stringify(change)}`, async () => {
+    const first = await install();
+    const request = { group_id: lab, path: bob.path('out'), subdirectories: true };
+    await ann.call('ignore', { group_id: lab, add: ['letter'], remove: [], local: false });
+    bob.write('out/letter', 'private');
+    await first.call('watch', request);
+    await settle(first, lab);
+    await installations.pop()!.daemon.close();
+    await retireOthers(bob);
+    bob.write('out/new', 'new');
+    await ann.call('ignore', { group_id: lab, add: ['*.bak'], remove: [], local: false });
+    assert.equal((await bob.call('preview_watch', request)).unpublished, [], 'a further rule uncovers nothing');
+
+    await ann.call('ignore', { group_id: lab, ...change, local: false });
+    safety.is(await codeOf(bob.call('watch', request)), 'NEEDS_ATTENTION');
+  });
+
 test('a first sync asks after a watch with a local rule, also if the directory was a folder before that', async () => {
   const first = await install();
   await sync(first, lab, bob.path('out'));
