@@ -211,8 +211,8 @@ export const RULES_SINCE = {
   restoredIds: 13,
   /** `edit_entries` records deleted empty directories, and moves nothing into a missing directory. */
   exactEntryEdits: 13,
-  /** The history records a deleted symlink. */
-  symlinkEvents: 13,
+  /** The history records a deleted symlink, and an empty directory that a folder has deleted. */
+  contentlessEvents: 13,
   /** The provider's further claims, scopes, authentication method, authority and proxy. */
   providerDetails: 13,
   /** `sso_unconfirmed`. */

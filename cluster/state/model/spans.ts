@@ -65,6 +65,12 @@ export class Spans {
     return this.table.select('place', 'dir = ? AND name = ? ORDER BY revision', dir.id, storedName(leaf));
   }
 
+  /** Reports whether the history has anything that was once in the directory at this place. */
+  hasBelow({ dir, leaf }: Place): boolean {
+    const directory = this.#state.directories.child(dir, leaf);
+    return directory !== undefined && this.table.first('place', 'dir = ? LIMIT 1', directory.id) !== undefined;
+  }
+
   countAt({ dir, leaf }: Place): number {
     const sql = 'SELECT count(*) FROM spans WHERE dir = ? AND name = ?';
     return this.#state.storage.number(sql, dir.id, storedName(leaf));

@@ -34,7 +34,7 @@ import {
 } from '../../tree/holding.ts';
 import { hasHoldJob, isReleasing } from '../../tree/holding-jobs.ts';
 import { markFound } from '../../tree/lost-contents.ts';
-import { move } from '../../tree/moves.ts';
+import { move, wholeEntryFields } from '../../tree/moves.ts';
 import { addToPast, createDirectory, createSymlink, ensureTree, touchEntry } from '../../tree/tree.ts';
 import { enforceVersionLimit } from '../../tree/version-limit.ts';
 import { emitVersionEvent, publishNextVersion } from '../../tree/versions.ts';
@@ -188,8 +188,18 @@ export function applyStep(
       return putDirectory(tx, group, daemon, step, entry);
     case 'remove':
       if (step.former && entry) addFormer(tx, entry, toHex(step.former));
-      if (entry) dropEntry(tx, entry, daemon.user);
+      if (entry) removeInFolder(tx, entry, daemon.user);
   }
+}
+
+/** Removes an entry. A directory that nothing else would bring back gets an event, so that Undo restores it. */
+function removeInFolder(tx: Transaction, entry: Entry, user: User): void {
+  const { state } = tx;
+  const hasRow =
+    entry.kind === 'directory' && state.version >= RULES_SINCE.contentlessEvents && !state.spans.hasBelow(entry);
+  dropEntry(tx, entry, user);
+  if (hasRow)
+    tx.emit({ type: 'directory_removed', ...wholeEntryFields(entry.group, entry.name, { user, entryCount: 1 }) });
 }
 
 function putSymlink(tx: Transaction, group: Group, daemon: Daemon, step: StepOf<'link'>, entry?: Entry): void {

@@ -323,7 +323,7 @@ function bringBack(state: State, file: File): File {
 export function dropEntry(tx: Transaction, entry: Entry, user: User): void {
   if (entry.kind === 'file') return dropFile(tx, entry as File, 'removed');
   removeEntry(tx.state, entry);
-  if (entry.kind === 'link' && tx.state.version >= RULES_SINCE.symlinkEvents)
+  if (entry.kind === 'link' && tx.state.version >= RULES_SINCE.contentlessEvents)
     tx.emit({ type: 'directory_removed', ...wholeEntryFields(entry.group, entry.name, { user, entryCount: 1 }) });
 }
 

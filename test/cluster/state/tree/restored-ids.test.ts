@@ -89,17 +89,19 @@ test('under the earlier log rules, a restored file has a new id', () => {
   assert.not.equal(idsOf('top/pub/a'), before);
 });
 
-test('a symlink that a folder deletes has a row in the history, but not under the earlier log rules', () => {
+test('a symlink or empty directory that a folder deletes has a row in the history, but not under earlier rules', () => {
   const rowsUnder = (rules: number): unknown[] => {
     const { world, ann } = setUp(rules);
     ann.commit([ann.link('link', 'top')]);
-    ann.commit([ann.remove('link')]);
+    ann.commit([ann.mkdir('full'), ann.mkdir('full/empty')]);
+    ann.commit([ann.remove('link'), ann.remove('full/empty')]);
+    ann.commit([ann.remove('full')]);
     const query = { ...G, before: null, after: null, user_id: null, directory: '' };
     const { rows } = listActivity(world.state, world.actor('ann'), query);
     return rows.filter(({ type }) => type === 'removed').map(({ file_name }) => file_name);
   };
-  assert.equal(rowsUnder(RULES_SINCE.symlinkEvents), ['link']);
-  assert.equal(rowsUnder(RULES_SINCE.symlinkEvents - 1), []);
+  assert.equal(rowsUnder(RULES_SINCE.contentlessEvents), ['full∕empty', 'link']);
+  assert.equal(rowsUnder(RULES_SINCE.contentlessEvents - 1), []);
 });
 
 test('of several files that had a name, a restored version gets the id of its own', () => {
