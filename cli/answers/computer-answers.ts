@@ -3,6 +3,7 @@ import { folderRowSchema } from '../../codec/control/folder-api.ts';
 import { errorWireSchema } from '../../codec/errors.ts';
 import { rowsOf } from '../../codec/ids.ts';
 import { groupFields } from '../../codec/tracker/logged-commands.ts';
+import { serverFields } from '../server/status-schemas.ts';
 import { countOrNull, resultOf, textOrNull, texts } from './parts.ts';
 
 const folderStatusSchema = folderRowSchema.entries.status;
@@ -25,6 +26,7 @@ export const COMPUTER_ANSWERS = {
     large_deletions: v.optional(resultOf('list_large_deletions').entries.deletions),
     suspended_links: v.optional(resultOf('list_suspended_links').entries.links),
     sign_on: v.optional(resultOf('sign_on_notice').entries.notice.wrapped),
+    server_warnings: v.optional(serverFields.warnings),
   }),
   doctor: v.strictObject({
     checks: rowsOf({

@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs';
+import { isMtError } from '../../codec/errors.ts';
+import { ownServerDir } from '../../codec/system/base/default-paths.ts';
 import type { OwnSuspendedLink } from '../../codec/tracker/link-api.ts';
 import type { DriveStatus } from '../answers/computer-answers.ts';
 import type { ControlResult } from '../client/control-client.ts';
@@ -22,6 +25,7 @@ import {
   formatDuration,
   formatRate,
 } from '../render/units.ts';
+import type { ServerWarning } from '../server/status.ts';
 
 type DaemonStatus = ControlResult<'status'>;
 
@@ -29,21 +33,23 @@ type DaemonStatus = ControlResult<'status'>;
 const GATEWAY_MS_MAX = 1_000;
 
 export default class Status extends BaseCommand<'status'> {
-  static override description =
-    'Shows the state of this computer and its folders. It also works when no tracker answers.';
+  static override description = `Shows the state of this computer and its folders.
+
+It also works when no tracker answers. On a server, it shows the server's warnings too.`;
   static override examples = ['mt status', 'mt status --json'];
   static override errors = DAEMON_ERRORS;
 
   override async run(): Promise<void> {
     await this.parseLine(Status);
     // In parallel, since each may wait for an unresponsive tracker.
-    const [status, folders, gateway, deletions, links, signOn] = await Promise.all([
+    const [status, folders, gateway, deletions, links, signOn, serverWarnings] = await Promise.all([
       this.rpc('status', {}),
       listFolders(this.rpc),
       this.rpc('gateway_address', { timeout_ms: GATEWAY_MS_MAX }).catch(nullOnFailure),
       largeDeletions(this.rpc),
       ownSuspendedLinks(this.rpc),
       signOnNotice(this.rpc),
+      this.#serverWarnings(),
     ]);
     if (status.version !== VERSION) {
       this.warning(
@@ -60,6 +66,7 @@ export default class Status extends BaseCommand<'status'> {
         ...(deletions.length > 0 && { large_deletions: deletions }),
         ...(links && links.length > 0 && { suspended_links: links }),
         ...(signOn?.need && { sign_on: signOn }),
+        ...(serverWarnings && { server_warnings: serverWarnings }),
       },
       () =>
         keyValueTable([
@@ -67,12 +74,36 @@ export default class Status extends BaseCommand<'status'> {
           ...driveRows(drive),
           ...folderFacts(folders),
           ...(links ?? []).map(linkRow),
+          ...serverRows(serverWarnings),
         ]),
     );
     for (const line of deletions.flatMap(deletionLines)) this.note(line);
     const request = signOn && signOnRequest(signOn);
     if (request) this.note(request);
   }
+
+  /** Returns the warnings of the server that runs on this computer; null if none runs. */
+  async #serverWarnings(): Promise<readonly ServerWarning[] | null> {
+    // Most computers have never been a server, and need not load its code.
+    if (!existsSync(ownServerDir(process.env))) return null;
+    const { fullStatus } = await import('../server/full-status.ts');
+    try {
+      const status = await fullStatus({ signal: this.signal, connect: () => this.client(), checksPackages: false });
+      return status?.warnings ?? null;
+    } catch (error) {
+      if (!isMtError(error)) throw error;
+      return [{ code: 'NOT_RUNNING', message: error.message }];
+    }
+  }
+}
+
+function serverRows(warnings: readonly ServerWarning[] | null): [string, string][] {
+  if (warnings === null) return [];
+  if (warnings.length === 0) return [['server', 'running, with no warnings']];
+  return [
+    ...warnings.map(({ message }): [string, string] => ['server', message]),
+    ['', 'For details, run: mt server status'],
+  ];
 }
 
 function linkRow(link: OwnSuspendedLink): [string, string] {
@@ -114,15 +145,15 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
   if (status.router) lines.splice(3, 0, ['router', describePortMapping(status.router)]);
 
   if (status.listening === null)
-    lines.push(['problem', `this computer does not have the address ${status.address} now`]);
+    lines.push(['problem', `this computer does not have the address ${status.address} now. See: mt doctor`]);
   if (status.clone_error) lines.push(['problem', `${status.clone_error.message}. See: mt doctor`]);
   if (tracker.error) {
     const { code, message, suggestion } = tracker.error;
     // Only an upgrade ends this problem, so it comes with its remedy.
-    lines.push(['problem', code === 'PROTOCOL_VERSION' ? `${message}. ${suggestion}` : message]);
+    lines.push(['problem', code === 'PROTOCOL_VERSION' ? `${message}. ${suggestion}` : `${message}. See: mt doctor`]);
   }
   for (const path of status.silent_disks ?? [])
-    lines.push(['problem', `the disk at ${path} does not answer, so its folders and downloads wait`]);
+    lines.push(['problem', `the disk at ${path} does not answer, so its folders and downloads wait. See: mt doctor`]);
   if (tracker.outbox > 0) lines.push(['updates', describePendingUpdates(tracker.outbox)]);
   if (status.requests > 0) lines.push(['requests', describePendingRequests(status.requests)]);
 

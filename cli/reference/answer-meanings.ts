@@ -553,10 +553,11 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'programs.version': 'Its release; null unless it runs',
   'programs.message, store.message': 'What is wrong, for people; null if nothing is',
   restarts: 'How often the server has restarted it',
-  'warnings.code': 'A stable [code](errors.md#the-servers-warnings)',
+  server_warnings: 'The warnings of `mt server status`; absent unless a server runs on this computer',
+  'warnings.code, server_warnings.code': 'A stable [code](errors.md#the-servers-warnings)',
   is_progressing: 'The missing files are arriving',
   is_passing: 'The problem usually ends by itself',
-  'warnings.files': 'The first paths that it concerns',
+  'warnings.files, server_warnings.files': 'The first paths that it concerns',
   last_backup_at: 'Unix ms; null if there is no backup',
   'server start.other_addresses, server status.other_addresses':
     "This computer's other IP addresses, which `--url` can name; empty if an option has chosen the address",

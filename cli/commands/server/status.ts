@@ -10,14 +10,11 @@ import { bucketFacts, healthFacts, warningFacts } from '../../render/health.ts';
 import { keyValueTable } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
-import { currentStatus, furtherWarnings } from '../../server/current-status.ts';
+import { furtherWarnings } from '../../server/current-status.ts';
 import { readDocument, serverDir, storedOptions } from '../../server/files.ts';
-import { fullFolderWarnings } from '../../server/full-folders.ts';
-import { measureServer } from '../../server/measures.ts';
+import { fullStatus } from '../../server/full-status.ts';
 import { fingerprintLines, flagsOf } from '../../server/messages.ts';
 import { withHost } from '../../server/network.ts';
-import { offsiteHealth } from '../../server/offsite/health.ts';
-import { packageWarnings } from '../../server/packages.ts';
 import {
   errorSentenceOf,
   type FullStatus,
@@ -25,7 +22,6 @@ import {
   RESTART_COMMANDS,
   type StoreStatus,
 } from '../../server/status.ts';
-import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 export default class ShowServerStatus extends BaseCommand<'server status'> {
   static override description = `Shows the server's address, programs, store, backups and warnings.
@@ -40,7 +36,11 @@ The exit number is 3 if no server runs, and 9 if a program has failed and is not
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(ShowServerStatus);
-    const status = await currentStatus();
+    const status = await fullStatus({
+      signal: this.signal,
+      connect: () => this.client(),
+      checksPackages: !flags['no-packages'],
+    });
     if (status === null) {
       const elsewhere = inUseElsewhereError(ownTrackerDir(process.env));
       if (elsewhere) throw new MtError('DAEMON_UNREACHABLE', elsewhere.reason, elsewhere.advice);
@@ -52,25 +52,9 @@ The exit number is 3 if no server runs, and 9 if a program has failed and is not
     const hasFailed = status.programs.some(({ state }) => state === 'failed');
     if (hasFailed) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
 
-    const stored = await withStoreWarnings(status, { signal: this.signal, queriesStore: true });
-    const measured = measureServer(stored, Date.now());
-    const ofCopies = offsiteHealth();
-    const shown: FullStatus = {
-      ...stored,
-      ...measured,
-      ...ofCopies,
-      warnings: [
-        ...stored.warnings,
-        ...measured.warnings,
-        ...ofCopies.warnings,
-        ...(flags['no-packages'] ? [] : await packageWarnings()),
-        ...(await fullFolderWarnings(status, () => this.client(), this.signal)),
-      ],
-    };
-
     this.printResult(
-      shown,
-      () => `${statusText(shown)}${hasFailed ? '\nOnce it is repaired: mt server stop, then mt server start' : ''}`,
+      status,
+      () => `${statusText(status)}${hasFailed ? '\nOnce it is repaired: mt server stop, then mt server start' : ''}`,
     );
   }
 }

@@ -92,6 +92,7 @@ run('an upgrade is noticed, systemd keeps the server, and backups go only to the
   await server.fails('PATH_NOT_FOUND', 'server', 'backup', `${disk}/manual`);
   safety.equal(readdirSync(disk), [first]);
   assert.match(await server.text('doctor'), /warning +backup +The server makes no[\s\S]*\nThe server needs attention/);
+  assert.match(await server.text('status'), /server +The server makes no[\s\S]*For details, run: mt server status/);
   rmSync(disk, { recursive: true });
   renameSync(unmounted, disk);
   await until('the change is in a backup', () => !existsSync(server.state('server', 'backup-due.json')));
