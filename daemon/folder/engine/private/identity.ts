@@ -22,3 +22,7 @@ export function inodeOfKey(key: string): string {
 export function rootKey(root: Pick<Stat, 'inode' | 'birth'> | null): string {
   return `${root?.inode} ${root?.birth}`;
 }
+
+export function inodeOfRootKey(key: string): string {
+  return key.split(' ')[0]!;
+}
