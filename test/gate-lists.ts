@@ -92,6 +92,7 @@ const LONG = files(
   'daemon/transfers/fetch/batch/batches',
   'daemon/transfers/fetch/delta/delta-costs',
   'daemon/transfers/fetch/faulty-sources',
+  'daemon/folder/service/archive-limit',
   'daemon/folder/engine/database/tree-caches',
   'daemon/gateway/acme/renewer',
   'daemon/network/peer/connection/frame-reader',

@@ -18,7 +18,7 @@ import { readDrivePath } from '../drive/login/records.ts';
 import { explicitGroupArg, optionalArg, positionalsOf, requireNotHomeOrRoot } from '../input/arguments.ts';
 import { readGroupPath } from '../input/group-paths.ts';
 import { type FolderChange, type GuardAction, readSyncAction, type TypedSelection } from '../input/sync-action.ts';
-import { archiveLimitWarnings } from '../render/archive-limit.ts';
+import { archiveLimitNote, archiveLimitWarnings } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import {
   comparisonJson,
@@ -345,8 +345,10 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const isUnlimited = meansNoLimit(typed);
     const bytes = isUnlimited || /^default$/i.test(typed.trim()) ? null : parseSize('--archive-limit', typed);
     if (!isUnlimited && !isConfirmed) {
-      const archive = await this.rpc('preview_archive', { group_id });
-      await this.confirm(archiveLimitWarnings(group_id, { typed, bytes }, archive), 'Set this limit?');
+      const preview = await this.rpc('preview_archive', { group_id, bytes }, { unbounded: true });
+      const note = archiveLimitNote(preview);
+      if (note) this.note(note);
+      await this.confirm(archiveLimitWarnings(group_id, typed, preview), 'Set this limit?');
     }
     await this.rpc('limit_archive', { group_id, bytes: isUnlimited ? Number.MAX_SAFE_INTEGER : bytes });
     const limit = isUnlimited
@@ -354,7 +356,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       : `is limited to ${bytes === null ? 'a fifth of the disk' : formatSize(bytes)}`;
     this.done(
       { group_id, archive_limit: bytes, ...(isUnlimited && { unlimited: true }) },
-      `The archive of ${group_id} on this computer ${limit}.`,
+      `The version archive of ${group_id} on this computer ${limit}.`,
     );
   }
 

@@ -293,6 +293,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   refetched: 'How many moved entries `--undo` fetches again',
   confirmed: 'The waiting entries that `--confirm` has released',
   still_waiting: 'The number of entries that still wait after `--confirm`. Absent if none',
+  archive_size: 'The disk space that the version archive takes, in bytes. Absent if none',
   archive_limit: 'In bytes; null for the default, or with `unlimited`',
   unlimited: 'The archive has no limit',
   'wait.has_open': 'Never set by this command',

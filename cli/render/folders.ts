@@ -10,6 +10,7 @@ import { bucketNotes, copyAdvice, copyWarnings } from './copies.ts';
 import { escapeForTerminal } from './escape.ts';
 import { DEVICE_REASONS, detailsCommand, folderProblemText, statusName, statusSummary } from './folder-status.ts';
 import { lockTable } from './locks.ts';
+import { formatSize } from './numbers.ts';
 import { keyValueTable, listTable } from './table.ts';
 import { formatTime } from './units.ts';
 
@@ -57,6 +58,7 @@ export function folderDetails(folder: FolderDetails, copies: CopyCounts | null):
       'undo',
       `back to ${formatTime(folder.undo_since ?? 0)}${folder.undo_limited ? ': the archive was full' : ''}`,
     ]),
+    ...when(folder.archive_size !== undefined, ['versions', archiveText(folder)]),
     ...when(folder.status === 'paused', ['', `To continue: mt sync ${group_id} --resume`]),
     ...troubles.map((problem): Fact => ['problem', folderProblemText(problem)]),
     ...when(folder.held !== null, ['', holdAdvice(group_id)]),
@@ -102,7 +104,12 @@ export function folderFacts(folders: readonly FolderRow[]): Fact[] {
   return folders.flatMap((folder): Fact[] => [
     [MODE_NAMES[folder.mode], `${folder.group_id} in ${folder.path}: ${statusSummary(folder)}`],
     ...remarksOn(folder, 1).map((remark): Fact => ['', remark]),
+    ...when(folder.archive_size !== undefined, ['', archiveText(folder)]),
   ]);
+}
+
+function archiveText({ archive_size = 0 }: FolderRow): string {
+  return `the version archive takes ${formatSize(archive_size)}`;
 }
 
 /** Describes which paths a folder syncs, such as "everything except videos". */

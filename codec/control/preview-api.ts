@@ -65,6 +65,18 @@ const comparisonSchema = v.strictObject({
 /** How a local directory's files relate to a group's, and what a first sync would do with them. */
 export type DirectoryComparison = v.InferOutput<typeof comparisonSchema>;
 
+/** A number of archived files, and the disk space that they take. */
+const archivedTotalsSchema = v.strictObject({ files: countSchema, size: countSchema });
+const archivePreviewSchema = v.strictObject({
+  /** The limit in bytes; null for the default limit on a disk of unknown size. */
+  limit: v.nullable(countSchema),
+  /** The deleted versions for which the store has just given proof, and the others. */
+  in_store: archivedTotalsSchema,
+  unconfirmed: archivedTotalsSchema,
+});
+/** The earlier versions that a limit would delete from a version archive. */
+export type ArchivePreview = v.InferOutput<typeof archivePreviewSchema>;
+
 /** The read-only control methods that predict the effect of commands such as `mt sync`. */
 export const previewApi = {
   /** Compares a directory's files with the group's. Without `whole`, it has the same file limit as `preview_sync`. */
@@ -94,11 +106,8 @@ export const previewApi = {
     { ...groupFields, path: v.nullable(pathSchema) },
     v.strictObject({ found: v.nullable(v.strictObject({ file: v.string(), path: v.string() })) }),
   ),
-  /** Returns the archive's size, and its default limit, which is null if the disk's size is unknown. */
-  preview_archive: read(
-    groupFields,
-    v.strictObject({ files: countSchema, size: countSchema, default_limit: v.nullable(countSchema) }),
-  ),
+  /** Predicts what a limit for the version archive deletes. `bytes` null: the default limit. */
+  preview_archive: read({ ...groupFields, bytes: v.nullable(countSchema) }, archivePreviewSchema),
   /**
    * Counts the paths that each ignore rule matches, in the local folders or else in the group. A leading `!` is
    * disregarded. null: no match so far, but there are too many paths to try them all.

@@ -13,6 +13,7 @@ import { countSchema, fileNameSchema, idSchema, rowsOf, sha256Schema } from '../
 import type { Api } from '../wire/rpc.ts';
 import { query } from './method.ts';
 import { peerSchema } from './reach.ts';
+import { isStoreSchema } from './store-api.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 /** The most bytes that one copy takes in a `confirm` frame, apart from its path. */
@@ -54,9 +55,10 @@ export const proofReads = {
       counted: v.optional(v.array(countSchema)),
       /** For each content, the name of a snapshot that has it. */
       snapshots: v.optional(v.array(v.nullable(v.string()))),
-      /** At most CONFIRMERS_MAX online holders, those with the most contents first. */
+      /** At most CONFIRMERS_MAX online holders, those with the most contents first. The store is never left out. */
       holders: rowsOf({
         ...confirmerEntries,
+        store: isStoreSchema,
         /** One version that the holder has, whose ticket opens a connection to it. */
         file_name: fileNameSchema,
         manifest_hash: sha256Schema,

@@ -11,7 +11,7 @@ import {
   OTHERS_WAIT,
   uncoveringLines,
 } from '../../render/ignore-rules.ts';
-import { plural } from '../../render/numbers.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
 import { isGateway, rpc } from '../api/server.ts';
 import { free, pin } from '../files/space.tsx';
 import { LastCopies } from '../state/last-copies.tsx';
@@ -58,6 +58,7 @@ export function FolderSettings({ groupId, folder, onChanged, children }: Setting
           <SelectionTree groupId={groupId} directory="" selection={folder} onSelect={select} />
         </section>
       )}
+      {folder && <VersionArchive folder={folder} />}
       <IgnoreRules groupId={groupId} root={folder?.path ?? null} />
       {children}
       {folder && (
@@ -78,6 +79,22 @@ export function FolderSettings({ groupId, folder, onChanged, children }: Setting
         </section>
       )}
     </div>
+  );
+}
+
+/** Shows the disk space of the folder's earlier versions, and how to limit it. */
+function VersionArchive({ folder: { group_id, archive_size = 0 } }: { folder: SyncedFolder }) {
+  return (
+    <section>
+      <h2>Version archive</h2>
+      <p>
+        Earlier versions and deleted files take <b>{archive_size > 0 ? formatSize(archive_size) : 'no space'}</b> on
+        this computer.
+      </p>
+      <p class="quiet">
+        They let you undo changes. To limit their space, run: <code>mt sync {group_id} --archive-limit 20G</code>
+      </p>
+    </section>
   );
 }
 

@@ -17,6 +17,7 @@ interface Confirmer {
   readonly peer: PeerInfo;
   readonly items: number[];
   readonly archived_items: number[];
+  store?: true;
   file: File;
 }
 
@@ -51,7 +52,8 @@ export function locateHolders(
       if (!found.has(daemon) && !isEligible(state, group, daemon)) continue;
       const peer = found.get(daemon)?.peer ?? peerInfo(file, { daemon, complete: true });
       if (peer === null) continue;
-      const holder = found.get(daemon) ?? { peer, items: [], archived_items: [], file };
+      const holder: Confirmer = found.get(daemon) ?? { peer, items: [], archived_items: [], file };
+      if (daemon.user.isStore) holder.store = true;
       (snapshot !== null && isEditable(daemon) ? holder.archived_items : holder.items).push(index);
       // Every member may locate a current version.
       if (holder.file.retired > 0) holder.file = file;
@@ -62,6 +64,9 @@ export function locateHolders(
   const best = [...found.values()].sort(
     (a, b) => b.items.length - a.items.length || b.archived_items.length - a.archived_items.length,
   );
+  // A full archive asks only the store, which therefore takes the last place if it has no better one.
+  const store = best.slice(CONFIRMERS_MAX).find((holder) => holder.store);
+  if (store) best[CONFIRMERS_MAX - 1] = store;
   return {
     index: state.index,
     copies: standings.map(({ holders }) => holders.size),

@@ -187,8 +187,9 @@ function statusOf({ engine, transferStatus }: Folder, probe: number | MtError): 
  * Returns the row that users see. A folder whose files the store has no room for is not up to date, although its engine
  * has nothing left to do.
  */
-function shownRow({ transferStatus }: Folder, status: FolderStatus): FolderRow {
-  const row = rowOf(status);
+function shownRow({ transferStatus, view, signal }: Folder, status: FolderStatus): FolderRow {
+  const archive_size = signal.aborted ? 0 : view.archive.totals().size;
+  const row: FolderRow = { ...rowOf(status), ...(archive_size > 0 && { archive_size }) };
   const count = transferStatus.unstoredCount;
   const isRunning = !status.failure && ['up_to_date', 'syncing', 'attention'].includes(row.status);
   if (count === 0 || !isRunning) return row;

@@ -78,9 +78,9 @@ export function previewHandlers(context: ControlContext): ControlHandlers<keyof 
       return { found: null };
     },
 
-    preview_archive: async ({ group_id }) => {
+    preview_archive: async ({ group_id, bytes }) => {
       await folders.active();
-      return modes.requireReceiver(group_id).engine.view.archiveTotals();
+      return await modes.requireReceiver(group_id).engine.previewArchiveLimit(bytes);
     },
 
     count_matches: async ({ group_id, patterns, ...rest }, { signal }) => {

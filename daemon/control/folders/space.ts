@@ -80,7 +80,7 @@ export function spaceHandlers(context: ControlContext): ControlHandlers<keyof ty
       const { missing } = totalsAt(engine, paths);
       const freeBytes = await availableBytesAt(engine.record.path);
       // The archive shrinks to let a download fit.
-      if (freeBytes !== null && missing > freeBytes && missing > freeBytes + engine.view.archiveTotals().size) {
+      if (freeBytes !== null && missing > freeBytes && missing > freeBytes + engine.view.archive.totals().size) {
         throw noRoomError({ group_id: request.group_id, paths }, { size: missing, room: freeBytes });
       }
       await modes.select(request.group_id, (before) => paths.reduce(withSelected, before));

@@ -162,15 +162,25 @@ export function chooseThinned<T extends Lifetime & RetentionStatus>(versions: re
   return older.slice(0, versions.length - VERSIONS_PER_FILE_MAX);
 }
 
-/** Returns the versions to evict so that `excessBytes` become free: by their worth, then oldest first. */
-export function chooseEvicted<T extends Lifetime & { readonly sizeBytes: number }>(
+/** Sorts versions by their worth, the least first, and then by age. */
+export function inEvictionOrder<T extends Lifetime>(versions: readonly T[], nowMs: number): T[] {
+  return versions.toSorted(
+    (a, b) => retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) || a.untilMs - b.untilMs,
+  );
+}
+
+/**
+ * Returns the versions to evict so that `excessBytes` become free.
+ * @param inStore the contents that the store has confirmed. They go first, because the group keeps them.
+ */
+export function chooseEvicted<T extends Lifetime & { readonly hash: string; readonly sizeBytes: number }>(
   versions: readonly T[],
   excessBytes: number,
   nowMs: number,
+  inStore: ReadonlySet<string>,
 ): T[] {
   if (excessBytes <= 0) return [];
-  const ordered = [...versions].sort(
-    (a, b) => retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) || a.untilMs - b.untilMs,
-  );
+  const rankOf = ({ hash }: T): number => Number(!inStore.has(hash));
+  const ordered = inEvictionOrder(versions, nowMs).sort((a, b) => rankOf(a) - rankOf(b));
   return prefixReaching(ordered, excessBytes, ({ sizeBytes }) => sizeBytes);
 }

@@ -825,6 +825,8 @@ function statOf(stats: fs.BigIntStats): Stat {
     mode: mode & 0o7777,
     executable: HAS_MODES && (mode & 0o100) !== 0,
     linkCount: Number(stats.nlink),
+    // `blocks` counts units of 512 bytes on every file system.
+    allocatedBytes: Number(stats.blocks) * 512,
   };
 }
 

@@ -8,6 +8,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { GuardHold, WaitingEntry } from '../../../codec/control/folder-api.ts';
+import type { ArchivePreview } from '../../../codec/control/preview-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { CopyClaim } from '../../storage/local-content/holder.ts';
 import { isOsMetadata, isSame, type Row } from '../core/entries.ts';
@@ -28,6 +29,7 @@ import { Keeper } from './keeper/keeper.ts';
 import { Verifier } from './keeper/verifier.ts';
 import { inherit } from './private/inherit.ts';
 import { type Uncovered, uncoveredBy } from './private/uncovering.ts';
+import { previewLimit } from './round/archive-limit.ts';
 import { Deps } from './round/deps.ts';
 import { Loop } from './round/loop.ts';
 import { Maintenance } from './round/maintenance.ts';
@@ -496,6 +498,11 @@ export class Engine {
       const { progress } = this.#workspace.db;
       progress.keptRules = withoutRules(progress.keptRules ?? [], rules);
     });
+  }
+
+  /** Predicts what a limit for the archive deletes. @param bytes null for the default limit. */
+  previewArchiveLimit(bytes: number | null): Promise<ArchivePreview> {
+    return previewLimit(this.#deps, bytes);
   }
 
   /** Stores values that the folder's database keeps for code outside the engine. */

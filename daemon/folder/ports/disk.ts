@@ -22,6 +22,8 @@ export interface Stat {
   readonly mode: number;
   readonly executable: boolean;
   readonly linkCount: number;
+  /** The bytes of its blocks, which a sparse file has only for its data. Absent or 0 if the disk does not say. */
+  readonly allocatedBytes?: number;
   /** The entry is a drive of `mt mount`. Its kind is `other`, and its numbers mean nothing. */
   readonly isDrive?: true;
 }

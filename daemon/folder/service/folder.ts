@@ -17,6 +17,7 @@ import { checkContents, checkPurged } from '../../network/trackers/purged.ts';
 import { computerName } from '../../session/computer-name.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
 import { proofPortsOf } from '../../transfers/proof/ports.ts';
+import { confirmInStore } from '../../transfers/proof/store-proof.ts';
 import { RealDisk } from '../disk/real-disk.ts';
 import { Watcher } from '../disk/watcher.ts';
 import { Engine, type EnginePorts, type FolderView, type MovePorts } from '../engine/engine.ts';
@@ -83,13 +84,15 @@ export class Folder {
       officeLocks.onEvent(path);
     });
     const disk = new RealDisk(() => this.record, watcher, hasher);
+    const proof = proofPortsOf(client, deps.transfers, groupId, this.signal);
 
     this.engine = new Engine(settings, {
       ...deps,
       disk,
       clock: realClock(client, () => this.#onPause()),
       trackers: trackersOf(client, groupId, this.signal),
-      proof: proofPortsOf(client, deps.transfers, groupId, this.signal),
+      proof,
+      confirmInStore: (hashes) => confirmInStore(proof, hashes),
       computerName: computerName(),
       isLogUnconfirmed,
       newToken: () => randomInt(1, 2 ** 20),

@@ -679,10 +679,14 @@ test('mt relocate reads the first of two words as a share of the implied group, 
   }
 });
 
-test('in a script, an archive limit that deletes versions needs --yes', async () => {
+test('in a script, an archive limit needs --yes only if it deletes versions that the store lacks', async () => {
   const limits: unknown[] = [];
   const asked = await ControlServer.start({
-    preview_archive: () => ({ files: 1, size: 42, default_limit: null }),
+    preview_archive: ({ bytes }) => ({
+      limit: bytes,
+      in_store: { files: 3, size: 2 ** 30 },
+      unconfirmed: bytes! < 2 ** 22 ? { files: 1, size: 42 } : { files: 0, size: 0 },
+    }),
     limit_archive: ({ bytes }) => {
       limits.push(bytes);
       return {};
@@ -691,7 +695,7 @@ test('in a script, an archive limit that deletes versions needs --yes', async ()
   const exitOf = async (...words: string[]) =>
     (await mtHere(['sync', 'lab', '--archive-limit', ...words], { socket: asked.socketPath })).exit;
   try {
-    assert.equal([await exitOf('20'), await exitOf('30', '--yes'), await exitOf('5M')], [9, 0, 0]);
+    assert.equal([await exitOf('2M'), await exitOf('30', '--yes'), await exitOf('5M')], [9, 0, 0]);
     assert.equal(limits, [30, 5 * 2 ** 20]);
   } finally {
     await asked.stop();

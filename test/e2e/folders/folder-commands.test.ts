@@ -157,14 +157,14 @@ runSideBySide('folder commands', [
         terminal: true,
       });
       await mt.shows('Set this limit?');
-      assert.match(mt.stdout, /has 1 earlier version .*\(42 B\)[\s\S]*write 20G/);
+      assert.match(mt.stdout, /deletes 1 earlier version .*\(42 B\)[\s\S]*write 20G/);
       mt.type('n\r');
       assert.is((await mt.done).exit, 130);
       for (const limit of ['none', '5G', 'default'])
         assert.is((await typed(b, 'sync', '--archive-limit', limit)).stderr, '');
       const refused = await b.member.mt('sync', b.group, '--archive-limit', '0');
       safety.is(refused.code, 9);
-      assert.match(refused.stderr, /\(42 B\).* deletes them all [\s\S]*--yes/);
+      assert.match(refused.stderr, /\(42 B\).* for good[\s\S]*--yes/);
       await b.ok('sync', '--archive-limit', '0', '--yes');
       await until('undo reaches less far', async () => (await b.status()).undo_limited, { everyMs: 200 });
       assert.ok((await b.status()).undo_since! > undo_since!);

@@ -251,6 +251,14 @@ export class Archive {
     return changed.length === 0;
   }
 
+  /** Like `check`, and records the space that the file takes now. @returns the file with that space. */
+  checkAndMeasure(file: ArchivedFile): ArchivedFile {
+    const { disk, archived } = this.#workspace;
+    const stat = file.local.kind === 'file' ? orNull(() => disk.stat(this.diskPathOf(file))) : null;
+    if (!hasStamp(stat, file.local)) this.check([file]);
+    return stat ? archived.setSpace(file, freedBytesOf(stat)) : file;
+  }
+
   /** Marks a file whose hash has changed while its stamp has not. @returns false if it is gone or has a new stamp. */
   markCorrupt(name: string, pieces: number): boolean {
     const file = this.#workspace.archived.get(name);
@@ -435,6 +443,7 @@ export class Archive {
       if (local) archived.setVerified(file, local);
       else if (file.name.endsWith(DOWNLOAD_SUFFIX)) this.#deleteTorn(file);
       else this.#returnToFolder(file);
+      if (local && stat.kind === 'file') archived.setSpace(file, freedBytesOf(stat));
       if (local && file.disposition === 'evicted') this.#onEvictedVerified(local.content);
       if (local && isRecovered(file)) this.recoveredCount++;
       return true;
@@ -492,6 +501,11 @@ export function isRecovered({ path }: ArchivedFile): boolean {
  */
 function hasOtherHardLinks(stat: Stat | null): boolean {
   return stat?.kind === 'file' && stat.linkCount > 1;
+}
+
+/** Returns the space that deleting a file frees. That is nothing if it has another name. */
+function freedBytesOf(stat: Stat): number {
+  return hasOtherHardLinks(stat) ? 0 : stat.allocatedBytes || stat.size;
 }
 
 /** Returns a conflict name that neither the disk nor the group has. */

@@ -22,23 +22,35 @@ export interface ArchivedFile {
   readonly isVerified: boolean;
   /** See `setCorrupt`. `put` leaves it as it is. */
   readonly isCorrupt?: true;
+  /** See `setSpace`. Absent if the file takes its whole size. `put` leaves it as it is. */
+  readonly spaceBytes?: number;
   readonly disposition: ArchiveDisposition;
+}
+
+/** Returns the disk space that an archived file takes, up to its size. */
+export function spaceOf({ spaceBytes, local }: ArchivedFile): number {
+  return spaceBytes ?? local.size;
 }
 
 interface Totals {
   readonly files: number;
+  /** The sum of `spaceOf`. */
   readonly size: number;
 }
 
-type Stored = [string, string, string, number, number, ArchiveDisposition, number];
+type Stored = [string, string, string, number, number, ArchiveDisposition, number, number | null];
 
 /** Selects the names of the files in which the scrub has found damage. */
 const CORRUPT = `SELECT path FROM path_records WHERE kind = 'corrupt-archived'`;
 
 const MARK_CORRUPT = `INSERT OR REPLACE INTO path_records VALUES ('corrupt-archived', ?, 'true')`;
 const UNMARK_CORRUPT = `DELETE FROM path_records WHERE kind = 'corrupt-archived' AND path = ?`;
+/** Selects the space of an archived file, if that is less than its size. */
+const SPACE = `SELECT value + 0 FROM path_records WHERE kind = 'archived-space' AND path = archive.name`;
+const SET_SPACE = `INSERT OR REPLACE INTO path_records VALUES ('archived-space', ?, ?)`;
+const UNSET_SPACE = `DELETE FROM path_records WHERE kind = 'archived-space' AND path = ?`;
 /** The size is the fourth item of a `LocalTuple`. */
-const TOTALS = 'SELECT count(*) AS files, coalesce(sum(local ->> 3), 0) AS size FROM archive';
+const TOTALS = `SELECT count(*) AS files, coalesce(sum(coalesce((${SPACE}), local ->> 3)), 0) AS size FROM archive`;
 
 export class ArchiveTable {
   readonly #db: FolderDb;
@@ -80,8 +92,24 @@ export class ArchiveTable {
     this.#contents.claim(local.content);
   }
 
-  delete({ name, local, isCorrupt }: ArchivedFile): void {
+  /**
+   * Records the disk space that a file takes, which is less than its size if it is sparse or has another hard link.
+   * @returns the file with that space.
+   */
+  setSpace(file: ArchivedFile, bytes: number): ArchivedFile {
+    const { spaceBytes: _, ...rest } = file;
+    const { name, local } = file;
+    const spaceBytes = Math.min(bytes, local.size);
+    if (spaceBytes === spaceOf(file)) return file;
+    const isWhole = spaceBytes === local.size;
+    if (isWhole) this.#writeRow(name, UNSET_SPACE, name);
+    else this.#writeRow(name, SET_SPACE, name, String(spaceBytes));
+    return isWhole ? rest : { ...rest, spaceBytes };
+  }
+
+  delete({ name, local, isCorrupt, spaceBytes }: ArchivedFile): void {
     this.#writeRow(name, 'DELETE FROM archive WHERE name = ?', name);
+    if (spaceBytes !== undefined) this.#db.write(UNSET_SPACE, name);
     if (isCorrupt) this.#db.write(UNMARK_CORRUPT, name);
     this.#contents.claim(local.content);
   }
@@ -175,11 +203,11 @@ export class ArchiveTable {
   #select(where: string, ...values: unknown[]): ArchivedFile[] {
     const statement = this.#statements.byKey(
       where,
-      () => `SELECT name, path, local, archived_at, verified, fate, EXISTS (${CORRUPT} AND path = archive.name)
-             FROM archive WHERE ${where}`,
+      () => `SELECT name, path, local, archived_at, verified, fate, EXISTS (${CORRUPT} AND path = archive.name),
+             (${SPACE}) FROM archive WHERE ${where}`,
     );
     const rows = statement.all(values) as Stored[];
-    return rows.map(([name, path, local, archivedAtMs, verified, disposition, corrupt]) => ({
+    return rows.map(([name, path, local, archivedAtMs, verified, disposition, corrupt, spaceBytes]) => ({
       name,
       path,
       local: unpackLocal(JSON.parse(local)),
@@ -187,6 +215,7 @@ export class ArchiveTable {
       isVerified: verified === 1,
       disposition,
       ...(corrupt === 1 && { isCorrupt: true as const }),
+      ...(spaceBytes !== null && { spaceBytes }),
     }));
   }
 }

@@ -1,31 +1,15 @@
 // Applies the retention policy to the whole archive: gathers the facts about each file, and hands those with a reason
 // to the evictor.
 
-import type { Lifetime } from '../../../../codec/thinning.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
-import { mtimeMsOf } from '../../core/entries.ts';
-import {
-  ARCHIVE_SHARE_DEFAULT,
-  CURRENT,
-  chooseEvicted,
-  chooseThinned,
-  isUnreceived,
-  listingOf,
-  type RetentionStatus,
-} from '../../core/retention.ts';
+import { CURRENT, chooseThinned } from '../../core/retention.ts';
 import { selectsNothing } from '../../core/selection.ts';
-import { hashBytesOf } from '../../ports/trackers.ts';
 import { isRecovered } from '../archive/archive.ts';
 import { dropEndedLinkCopies } from '../archive/link-copies.ts';
 import { countLongTerm } from '../archive/undo-reach.ts';
-import { inPinnedBundles } from '../bundles/origins.ts';
-import type { ArchivedFile } from '../database/archive-table.ts';
+import { chooseOverLimit } from './archive-limit.ts';
+import { type Candidate, candidateOf, queryStandings } from './candidates.ts';
 import type { Deps } from './deps.ts';
-
-interface Candidate extends Lifetime, RetentionStatus {
-  readonly file: ArchivedFile;
-  readonly sizeBytes: number;
-}
 
 /** Deletes the archived files that are expired, thinned, duplicated or over the limit. @throws MtError */
 export async function collectArchive(deps: Deps): Promise<void> {
@@ -60,7 +44,8 @@ export async function collectArchive(deps: Deps): Promise<void> {
 
   // The limit applies to what is left once the files with another reason are gone.
   const staying = judged.filter((candidate) => !destroyer.wouldDestroy(candidate.file, candidate, nowMs));
-  const over = new Set(quota ? [] : chooseOverLimit(deps, staying, nowMs));
+  const { chosen, isFinal } = quota ? { chosen: [], isFinal: true } : chooseOverLimit(deps, staying, nowMs);
+  const over = new Set<Candidate>(chosen);
   const isFreed = record.isActive && selectsNothing(record.selection);
   await evictor.evict(
     judged.map((candidate) => ({
@@ -70,7 +55,7 @@ export async function collectArchive(deps: Deps): Promise<void> {
   );
 
   const isBeingHashed = ({ file }: Candidate): boolean => !file.isVerified && hasher.has(archive.diskPathOf(file));
-  budget.onCollected(![...over].some(isBeingHashed));
+  budget.onCollected(isFinal && ![...over].some(isBeingHashed));
 }
 
 /**
@@ -89,25 +74,12 @@ async function readCandidates({ workspace, archive }: Deps): Promise<Candidate[]
   const candidates: Candidate[] = [];
   for (const files of workspace.archived.pages(BATCH_ITEMS_MAX)) {
     workspace.disk.release();
-    const answer = await workspace.trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
-    // The files of a changed bundle may be all that is left of it.
-    const unknown = files.flatMap(({ local }, index) => (answer.retired_at[index] === 0 ? local.content : []));
-    const inSnapshot = await inPinnedBundles(workspace, unknown);
+    const standings = await queryStandings(workspace, files);
 
-    archive.check(files);
     for (const [index, file] of files.entries()) {
-      const { local, archivedAtMs: untilMs } = file;
-      const listing = listingOf(answer.retired_at[index]);
-      workspace.archived.setOrphan(file, listing.state === 'unknown');
-      candidates.push({
-        file,
-        listing,
-        isPinned: answer.pinned[index]! || inSnapshot.has(local.content),
-        sizeBytes: local.size,
-        // A bundle's mtime is a digest.
-        fromMs: local.kind === 'file' ? mtimeMsOf(local) : 0,
-        untilMs,
-      });
+      const standing = standings[index]!;
+      workspace.archived.setOrphan(file, standing.listing.state === 'unknown');
+      candidates.push(candidateOf(archive.checkAndMeasure(file), standing));
     }
   }
   return candidates;
@@ -153,42 +125,4 @@ async function withoutDuplicates(
     if (clock.isSliceOver()) await workspace.pause();
   }
   return left;
-}
-
-/**
- * Chooses the files to delete for the archive's limit and the disk's reserve. Current versions go first and cost no
- * history, but only on proof, so earlier versions do not make up for them.
- */
-function chooseOverLimit<T extends Candidate>(
-  { workspace: { disk, db }, budget }: Deps,
-  files: readonly T[],
-  nowMs: number,
-): T[] {
-  const { capacityBytes, serverBytes = 0 } = disk.space();
-  const sum = (some: readonly T[]): number => some.reduce((total, { sizeBytes }) => total + sizeBytes, 0);
-  const limitBytes =
-    db.progress.archiveLimitBytes ?? (capacityBytes ?? Number.POSITIVE_INFINITY) * ARCHIVE_SHARE_DEFAULT;
-  const unpinned = files.filter(({ isPinned }) => !isPinned);
-  const current = unpinned.filter(({ listing }) => listing.state === 'current');
-  const earlier = unpinned.filter(
-    ({ listing, file }) => listing.state !== 'current' && !isUnreceived({ ...file, listing }),
-  );
-
-  // The disk's reserve counts allocated blocks, whereas the limit counts the files' sizes.
-  const spareBytes = budget.measure();
-  const onDisk = (some: readonly T[]): (T & { of: T })[] =>
-    some.map((candidate) => ({ ...candidate, sizeBytes: budget.allocated(candidate.sizeBytes), of: candidate }));
-  const currentBytes = sum(onDisk(current));
-  const stored = onDisk(earlier);
-  const wantedBytes = budget.wantedBytes(spareBytes + currentBytes + sum(stored));
-  // Uploads that use the server's reserved space are no reason to delete a version.
-  const lackingBytes = (wantedBytes > 0 ? wantedBytes : -serverBytes) - spareBytes;
-
-  const excessBytes = sum(files) - limitBytes;
-  if (excessBytes <= 0 && lackingBytes <= 0) return [];
-  return [
-    ...current,
-    ...chooseEvicted(earlier, excessBytes - sum(current), nowMs),
-    ...chooseEvicted(stored, lackingBytes - currentBytes, nowMs).map(({ of }) => of),
-  ];
 }

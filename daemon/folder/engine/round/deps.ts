@@ -12,6 +12,7 @@ import { WriteProtection } from '../apply/write-protection.ts';
 import { Archive } from '../archive/archive.ts';
 import { Destroyer } from '../archive/destroyer.ts';
 import { Holdings } from '../archive/holdings.ts';
+import { StoreCopies } from '../archive/store-copies.ts';
 import { Bundles } from '../bundles/bundles.ts';
 import { Hasher } from '../scan/hasher.ts';
 import { Scanner } from '../scan/scanner.ts';
@@ -37,6 +38,7 @@ export class Deps {
   readonly publisher: Publisher;
   readonly bundles: Bundles;
   readonly destroyer: Destroyer;
+  readonly storeCopies: StoreCopies;
   readonly evictor: Evictor;
   readonly outgoingMoves: OutgoingMoves;
   readonly guard: Guard;
@@ -55,6 +57,7 @@ export class Deps {
     this.committer = new Committer(workspace, this.holdings, this.scanner);
     this.protection = new WriteProtection(workspace);
     this.destroyer = new Destroyer(workspace, this.archive);
+    this.storeCopies = new StoreCopies(workspace);
     this.names = new ExactNames(workspace);
     this.executor = new Executor(this);
     this.guard = new Guard(workspace);

@@ -65,6 +65,7 @@ export class Maintenance {
   #archivedCount = 0;
   #evictedCount = 0;
   #recoveredCount = 0;
+  #storeSearchCount = 0;
   #archiveLimitBytes: number | undefined;
   #problemCount = 0;
   #pollAtMs = 0;
@@ -173,7 +174,7 @@ export class Maintenance {
 
   /** Brings the archive's next collection and poll forward, if the archive or the need for space has changed. */
   #scheduleCollection(nowMs: number, isOnline: boolean): void {
-    const { archive, budget, evictor } = this.#loop.deps;
+    const { archive, budget, evictor, storeCopies } = this.#loop.deps;
     if (archive.addedCount !== this.#archivedCount) {
       this.#archivedCount = archive.addedCount;
       if (this.#hasGrown()) this.#collectSoon(COLLECT_MS);
@@ -192,6 +193,10 @@ export class Maintenance {
     // A collection announces the recovered files.
     if (archive.recoveredCount !== this.#recoveredCount) this.#collectSoon(0, AWAITED_SHARE);
     this.#recoveredCount = archive.recoveredCount;
+
+    // The last collection has left the deletions that depend on the store's proof.
+    if (storeCopies.endedCount !== this.#storeSearchCount) this.#collectSoon(0, AWAITED_SHARE);
+    this.#storeSearchCount = storeCopies.endedCount;
 
     if (budget.isAwaitingCollection && this.#loop.isSettled && isOnline && !this.#workspace.record.isPaused)
       this.#collectSoon(0, AWAITED_SHARE);

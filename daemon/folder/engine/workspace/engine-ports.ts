@@ -40,6 +40,8 @@ export interface EnginePorts {
   readonly trackers: FolderTrackers;
   readonly transfers: FolderTransfers;
   readonly proof: ProofPorts;
+  /** Returns the contents for which the server's store gives fresh proof. @throws MtError */
+  confirmInStore?(hashes: readonly string[]): Promise<ReadonlySet<string>>;
   readonly log: Pick<Logger, 'warn' | 'error'>;
   readonly computerName: string;
   /** Returns a random positive integer below 2^20. */
