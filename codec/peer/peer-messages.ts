@@ -11,7 +11,7 @@
 //     load {is CPU-bound} ──▶                                 requests longer runs, if the welcome has `load`
 //     describe, parts ──▶   ◀── outline, block                delta transfer (codec/content/chunk-signatures.ts)
 //     switch {file, manifest, ticket} ──▶   ◀── switched      a `ranges` connection moves to another file of the group
-//     ◀── coming {number, bytes}                              the acceptor's own progress, for `follows` or `ranges`
+//     ◀── coming {number, bytes}                              its own progress, for `follows`, `ranges` or `confirm`
 //     batch {number, ticket, hashes, wanted, follows} ──▶     on a small-files connection (codec/tracker/batch.ts)
 //     confirm {number, copies} ──▶   ◀── confirmed {results}  there too: fresh proof (codec/tracker/proof.ts)
 //     join {link} ──▶   ◀── block                             on a parallel stream, which then carries blocks

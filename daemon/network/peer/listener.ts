@@ -173,7 +173,8 @@ export class PeerListener {
   #allowSwitch(connection: PeerConnection, { versions, group_id }: WantHello): void {
     const move = async (request: SwitchRequest): Promise<void> => {
       connection.onSwitch = null;
-      const { ticket, enter } = await this.#gate.admit({ versions, group_id, ...request }, connection.fingerprint);
+      const hello = { versions, group_id, ranges: true, ...request };
+      const { ticket, enter } = await this.#gate.admit(hello, connection.fingerprint);
       if (ticket.user_id !== connection.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
       if (!connection.isOpen) return;
       connection.completeSwitch();

@@ -16,6 +16,13 @@ import type { ProofPorts } from './gather.ts';
 
 /** The timeout for one frame's response. The holder checks a few hundred files, or walks a bundle. */
 const RESPONSE_MS_MAX = 20_000;
+/**
+ * A holder that reports that it is still at work, as with a slow bucket, restarts that timeout until its session is
+ * this old. A later answer would hardly be fresh any more (gather.ts).
+ */
+const SESSION_MS_MAX = 55_000;
+/** The most copies in one frame, so that a slow holder confirms some of a long list in time. */
+const FRAME_COPIES_MAX = 100;
 
 /**
  * Requests that a holder confirm these copies. Confirmations received before a failure count.
@@ -33,8 +40,12 @@ export async function requestProof(
   using session = closing(new ProofSession(signal));
   try {
     await session.open(context, groupId, holder, ticket);
-    for (const frame of splitBySize(copies, CONFIRM_BYTES_MAX, encodedSizeOf))
+    const mayAge = copies.every(({ isForReading }) => isForReading);
+    for (const frame of splitBySize(copies, CONFIRM_BYTES_MAX, shareOfFrame)) {
+      // Waiting for more would make the confirmations so far too old for a deletion.
+      if (!mayAge && session.ageMs > SESSION_MS_MAX - RESPONSE_MS_MAX) break;
       answers.push(...(await session.confirm(frame)));
+    }
   } catch (error) {
     context.log.debug(
       { code: toMtError(error).code, user: holder.peer.user_id },
@@ -44,19 +55,27 @@ export async function requestProof(
   return answers;
 }
 
-function encodedSizeOf({ path, inodes }: CopyClaim): number {
-  return CONFIRM_ITEM_BYTES + Buffer.byteLength(path ?? '') + CONFIRM_INODE_BYTES * (inodes?.length ?? 0);
+/** Returns the bytes of a frame that a copy counts for. */
+function shareOfFrame({ path, inodes }: CopyClaim): number {
+  const encoded = CONFIRM_ITEM_BYTES + Buffer.byteLength(path ?? '') + CONFIRM_INODE_BYTES * (inodes?.length ?? 0);
+  return Math.max(encoded, Math.floor(CONFIRM_BYTES_MAX / FRAME_COPIES_MAX));
 }
 
 class ProofSession implements ConnectionOwner {
   readonly #signal: AbortSignal;
+  readonly #beganAtMs = performance.now();
   #connection: PeerConnection | null = null;
   #stopDialling: (() => void) | null = null;
   /** The pending dial or response. */
   #pending: PromiseWithResolvers<readonly boolean[]> | null = null;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(signal: AbortSignal) {
     this.#signal = signal;
+  }
+
+  get ageMs(): number {
+    return performance.now() - this.#beganAtMs;
   }
 
   /** Dials the holder. @throws MtError */
@@ -98,6 +117,7 @@ class ProofSession implements ConnectionOwner {
   }
 
   close(): void {
+    clearTimeout(this.#timer);
     this.#stopDialling?.();
     this.#connection?.close();
   }
@@ -105,11 +125,24 @@ class ProofSession implements ConnectionOwner {
   async #next(): Promise<readonly boolean[]> {
     this.#signal.throwIfAborted();
     const pending = Promise.withResolvers<readonly boolean[]>();
-    const stop = (): void => pending.reject(new MtError('TIMEOUT', 'The peer does not answer'));
-    using _timer = setTimeout(stop, RESPONSE_MS_MAX).unref();
-    using _onAbort = addAbortListener(this.#signal, stop);
+    using _onAbort = addAbortListener(this.#signal, () => this.#giveUp());
     this.#pending = pending;
+    this.#giveUpIn(RESPONSE_MS_MAX);
     return await pending.promise;
+  }
+
+  #giveUpIn(ms: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#giveUp(), ms).unref();
+  }
+
+  #giveUp(): void {
+    this.#pending?.reject(new MtError('TIMEOUT', 'The peer does not answer'));
+  }
+
+  onComing(): void {
+    const leftMs = SESSION_MS_MAX - this.ageMs;
+    if (leftMs > 0) this.#giveUpIn(Math.min(RESPONSE_MS_MAX, leftMs));
   }
 
   onExtension(_connection: PeerConnection, { type, fields }: ExtensionFrame): void {

@@ -19,6 +19,8 @@ import { BatchSender } from './batch-sender.ts';
 
 /** The copies of a request for proof that are checked in one turn of the event loop. */
 const SLICE_COPIES = 100;
+/** The interval at which a slow proof tells its requester that it is still at work. */
+const REPORT_MS = 5_000;
 
 export interface GroupConnectionsDeps {
   readonly copies: LocalCopies;
@@ -104,6 +106,7 @@ export class GroupConnections implements ConnectionOwner {
       inodes,
     }));
     const answers: boolean[] = [];
+    using _reports = setInterval(() => connection.sendFrame('coming', [number, 0]), REPORT_MS).unref();
     for (let start = 0; start < claims.length; start += SLICE_COPIES) {
       answers.push(...(await this.#deps.copies.confirm(groupId, claims.slice(start, start + SLICE_COPIES))));
       await nextTurn();

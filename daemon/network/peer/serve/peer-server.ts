@@ -31,6 +31,7 @@ import type { SwarmResources } from '../swarm/resources.ts';
 import { Swarm } from '../swarm/swarm.ts';
 import { awaitInstalled, reportProgress } from './followers.ts';
 import { GroupConnections } from './group-connections.ts';
+import { openRemote } from './opening-file.ts';
 
 const WATCH_MS = 1_000;
 /** An unused share is closed after this many consecutive checks. */
@@ -100,7 +101,8 @@ export class PeerServer implements AdmissionGate {
 
     return {
       ticket,
-      attributes: served.content && (await served.swarm.file.attributes()),
+      // A reader has no use for them, and they may have to come from slow storage.
+      attributes: served.content && !hello.ranges ? await served.swarm.file.attributes() : null,
       isOnlyReceiver: served.swarm.connections('upload').next().done === true, // evaluated after the await
       enter: (connection) => {
         // One connection may pass hundreds of files a second, whose descriptors must not pile up.
@@ -265,7 +267,7 @@ export class PeerServer implements AdmissionGate {
   async #openRemote(file: FileRef, manifestHash: Uint8Array, copy: RemoteCopy): Promise<Served> {
     const { copies, trackers } = this.#ports;
     const key = { ...file, manifestHash };
-    const opened = await copy.open(() => trackers.getManifest(key));
+    const opened = await openRemote(copy, manifestHash, () => trackers.getManifest(key));
     this.#requireOpen();
     return await this.#serve(file, opened, copies.findRemote(key) && opened);
   }
@@ -307,7 +309,8 @@ export class PeerServer implements AdmissionGate {
     for (const [connection, groupId] of this.#connections('upload')) this.#tickets.closeIfExpired(connection, groupId);
     for (const served of this.#all()) {
       if (!served.content) continue;
-      served.idleWatches = served.swarm.connectionCount > 0 ? 0 : served.idleWatches + 1;
+      const isAwaited = !('path' in served.content) && served.content.comingBytes !== null;
+      served.idleWatches = served.swarm.connectionCount > 0 || isAwaited ? 0 : served.idleWatches + 1;
       if (served.idleWatches > IDLE_WATCHES_MAX) this.#close(served);
       else if (!('path' in served.content)) this.#checkRemote(served, served.content);
       else if (served.swarm.connectionCount > 0 && performance.now() >= served.checkAtMs) {
@@ -319,7 +322,7 @@ export class PeerServer implements AdmissionGate {
   #checkRemote(served: Served, file: RemoteFile): void {
     if (!this.#ports.copies.findRemote(served)) this.#close(served);
     else if (file.needsReopening()) this.#close(served, unavailableNow());
-    // On a slow line to the storage, a reader would take the silence for an absent holder.
+    // While the storage is slow to answer or to send, a reader would take the silence for an absent holder.
     const { comingBytes } = file;
     for (const connection of served.swarm.connections('upload'))
       if (comingBytes !== null && connection.takesWholeRanges) connection.sendFrame('coming', [0, comingBytes]);

@@ -21,6 +21,8 @@ const REQUESTS_MAX = DELTA_REQUESTS_MAX / 2;
 const PROGRESS_BYTES_MIN = 4 * 1024;
 /** A seeder's reports of its own progress count for this long without content, since they cannot be verified. */
 const REPORTED_MS_MAX = 60_000;
+/** A seeder that waits for its bucket reports that every second. A report holds for this long. */
+const REPORT_TTL_MS = 3_000;
 /** A sample of the speed needs this many bytes or this much time. A smaller one would only measure the latency. */
 const SAMPLE_BYTES_MIN = 64 * 1024;
 const SAMPLE_MS_MIN = 500;
@@ -73,6 +75,7 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
   #framedBytes = 0;
   #uncreditedBytes = 0;
   #reportedBytes = 0;
+  #reportedAtMs = -Infinity;
   /** The finished ranges that the table of peers does not know of yet, and when the last one arrived. */
   #sample = { bytes: 0, ms: 0 };
   #arrivedAtMs = 0;
@@ -101,6 +104,11 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
 
   get hasCapacity(): boolean {
     return this.#pending.length < REQUESTS_MAX && expectedMs(this, 0) < IN_FLIGHT_MS + 2 * (this.connection.rttMs ?? 0);
+  }
+
+  /** Reports whether the seeder has just said that it waits for its bucket, even if no bytes arrive there. */
+  awaitsStorage(nowMs: number): boolean {
+    return nowMs - this.#reportedAtMs <= REPORT_TTL_MS;
   }
 
   has({ piece }: RangeRequest): boolean {
@@ -211,6 +219,7 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
   /** Counts it as progress that the content is arriving at the seeder, from its bucket. */
   onComing(_number: number, bytes: number): void {
     const nowMs = performance.now();
+    this.#reportedAtMs = nowMs;
     const waitedMs = nowMs - Math.max(this.#arrivedAtMs, this.#pending[0]?.sentAtMs ?? -Infinity);
     if (bytes < this.#reportedBytes + PROGRESS_BYTES_MIN || waitedMs > REPORTED_MS_MAX) return;
     this.#reportedBytes = bytes;

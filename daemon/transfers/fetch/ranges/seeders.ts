@@ -18,6 +18,11 @@ import { type RangeRequest, responseSizeOf, SeederConnection } from './seeder-co
 const CHECK_INTERVAL_MS = 100;
 /** A seeder that is far behind another is replaced once a request has taken this long. */
 const REPLACE_AFTER_MS = 1_000;
+/**
+ * The least stall timeout while a seeder reports that it waits for its bucket. The first byte may take several slow
+ * answers in a row. The limit remains, because the bucket may be dead, and the report cannot be verified.
+ */
+const STORAGE_WAIT_MS_MAX = 20_000;
 /** A request fails after this many connections ended while sending it, since each may have counted as progress. */
 const LOSSES_MAX = 8;
 
@@ -229,7 +234,7 @@ export class Seeders {
     if (this.#sources.isFollowing) for (const job of jobs) job.progressAtMs = nowMs;
     const stalled = jobs.filter((job) => this.#stalledMs(job, nowMs) > job.stallTimeoutMs / 2);
     if (stalled.length > 0) this.#sources.widen();
-    const late = new Set(stalled.filter((job) => this.#stalledMs(job, nowMs) > job.stallTimeoutMs));
+    const late = new Set(stalled.filter((job) => this.#stalledMs(job, nowMs) > this.#timeoutMsOf(job, nowMs)));
     if (late.size > 0) this.#fail(late, nowMs);
     this.#dispatch();
   }
@@ -247,6 +252,12 @@ export class Seeders {
       if (seeder.has(job)) job.progressAtMs = Math.max(job.progressAtMs, seeder.progressAtMs);
     }
     return nowMs - job.progressAtMs;
+  }
+
+  /** Returns a request's stall timeout. A seeder that has already failed it gets no more time for its bucket. */
+  #timeoutMsOf(job: Job, nowMs: number): number {
+    const isComing = this.#connections.values().some((seeder) => seeder.has(job) && seeder.awaitsStorage(nowMs));
+    return isComing && job.losses === 0 ? Math.max(job.stallTimeoutMs, STORAGE_WAIT_MS_MAX) : job.stallTimeoutMs;
   }
 
   #fail(late: ReadonlySet<Job>, nowMs: number): void {

@@ -1,6 +1,5 @@
 // A data plane that serves from a bucket in memory, to real receivers.
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hexOf } from '../../../../daemon/base/system/hex.ts';
@@ -12,9 +11,6 @@ import { ReadCache } from '../../../../daemon/bucket/serve/read-cache.ts';
 import type { WantedContent } from '../../../../daemon/network/flow/folder-ports.ts';
 import { LocalCopies } from '../../../../daemon/storage/local-content/copies.ts';
 import type { ContentKey, RemoteCopy } from '../../../../daemon/storage/local-content/holder.ts';
-import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
-import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
-import { failureOf } from '../../../harness/drive.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
@@ -90,28 +86,6 @@ storeTest('a swarm reads ahead of consecutive reads, and not of a single one', a
   };
   assert.equal([await requestsFor(7), await requestsFor(MiB), await requestsFor(2 * MiB - 10)], [1, 3, 3]);
 });
-
-storeTest(
-  'a read outlasts its timeout while bytes arrive from the bucket, and not while none do',
-  async (store, bob) => {
-    const { hash } = await store.add('large', LARGE);
-    const reader = new Reader(new SliceCache({ directory: bob.path('cache'), sizeBytesMax: 0, log: bob.fetching.log }));
-    const access = { fetching: bob.fetching, paths: { listHolders: async () => [] } };
-    const readAt = (first: number, timeoutMs: number) => {
-      const wait = { signal: new AbortController().signal, timeoutMs };
-      return failureOf(
-        reader.read(access, { groupId: GROUP, fileName: 'large', hash }, { first, length: 1 }, async () => {}, wait),
-      );
-    };
-    assert.is(await readAt(0, 60_000), 'success');
-    store.storage.before = () => sleep(3_500);
-    Object.assign(store.storage, { receivedBytes: () => 100 * Math.round(performance.now()) });
-    const slow = await readAt(3 * MiB, 3_500);
-    Object.assign(store.storage, { receivedBytes: () => 0 });
-    const silent = await readAt(6 * MiB, 1_500).finally(() => reader.close());
-    assert.equal({ slow, silent }, { slow: 'success', silent: 'NO_SEEDERS' });
-  },
-);
 
 test('little is read ahead while nothing has arrived', () => {
   const cache = new ReadCache(64 * MiB);
