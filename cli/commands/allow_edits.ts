@@ -6,9 +6,11 @@ const EVERYONE = 'everyone';
 const PUBLISHERS = 'publishers';
 
 export default class AllowEdits extends BaseCommand<'allow_edits'> {
-  static override description = `Says who may edit, rename, remove and restore the files of a group.
+  static override description = `Shows or sets who may edit, rename, remove and restore the files of a group.
 
-"publishers": who shared a file, the owner and admins. "everyone": every member, as in a folder that a team has in common. The owner and admins can change it. With only a group, it shows the current setting.`;
+With "publishers", a file can be changed by the member who first shared it, by the owner and by admins. With "everyone", every member can change every file.
+
+Only the owner and admins can change this setting.`;
   static override examples = [
     'mt allow_edits lab everyone',
     { description: 'See who may:', command: 'mt allow_edits lab' },

@@ -13,7 +13,9 @@ import { formatTime } from '../render/units.ts';
 export default class AppPassword extends BaseCommand<'app_password'> {
   static override description = `Makes a password for one WebDAV app or CI job.
 
-It opens one group, or one directory of it, through the gateway (mt gateway), and never allows more than you may do. It is printed once. It ends when your own password changes, and when this computer is retired. mt computers lists it, and --forget ends it.`;
+The password opens one group, or one directory of a group, through the gateway (mt gateway). It never allows more than you may do yourself. It is printed only once.
+
+The password ends when you change your own password, or when this computer is retired. mt computers lists it, and mt computers --forget ends it.`;
   static override examples = [
     'mt app_password lab',
     { description: "For a phone's photos:", command: 'mt app_password lab --path Photos/ann --add --name phone' },

@@ -8,11 +8,11 @@ export default class ChangeRole extends BaseCommand<'change_role'> {
   static override description =
     `Makes somebody an admin, a member or a reader of a group. The owner and admins can do this.
 
-An admin does what the owner does, except changing or removing the owner and other admins, transferring the group, and purging.
+An admin can do most of what the owner can. An admin cannot change or remove the owner or other admins, transfer the group, or purge files.
 
-A reader lists, fetches and seeds the group's files, and changes nothing. What a reader edits in a folder stays on that computer.
+A reader can list, fetch and seed the group's files, but cannot change them. If a reader edits a file in a folder, the edit stays on that computer.
 
-An invitation made before now no longer admits that account, so leaving and joining again does not undo the change. For a new reader, the members' invitations that they have used end, since the codes would work under a new name.`;
+The person cannot undo the change by leaving and joining again, because earlier invitations no longer admit their account. When somebody becomes a reader, the invitations for members that they have used end too. Otherwise they could use those codes under a new name.`;
   static override examples = ['mt change_role lab bob reader', 'mt change_role lab cat admin'];
   static override args = {
     group_id: groupArg,

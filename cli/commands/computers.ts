@@ -25,9 +25,13 @@ const THEFT_HINT = 'If it is lost or stolen, answer n and add --stolen.';
 export default class Computers extends BaseCommand<'computers'> {
   static override description = `Lists your computers, or a group's, and retires one that is lost or gone.
 
-Browsers and app passwords are listed too. Nobody waits for a retired computer or counts its copies. No file changes or leaves the group because of that, and the files whose newest version only that computer had are named. A new login on it undoes the retirement.
+The list includes browsers and app passwords.
 
-Your own computer is also logged out. The owner and admins can retire another member's computer from their group, which it then cannot read. It keeps the member's other groups, with their app passwords: mt operator forget retires it from all. Nothing is erased from its disk.`;
+Once a computer is retired, no command waits for it, and its copies no longer count. Retiring changes no file in the group, and erases nothing from the computer's disk. The command names the files whose newest version only that computer had. A new login on the computer undoes the retirement.
+
+If you retire a computer of your own, it is also logged out.
+
+The owner and admins can retire another member's computer from their group. That computer can then no longer read this group, but it keeps the member's other groups and their app passwords. To retire it from all groups, an operator runs mt operator forget.`;
   static override examples = [
     'mt computers',
     { description: 'Your laptop was reinstalled:', command: 'mt computers --forget old-laptop' },

@@ -27,7 +27,9 @@ const OF_SERVER = ['server', 'backup', 'gateway'];
 export default class Doctor extends BaseCommand<'doctor'> {
   static override description = `Checks this computer, and says how to fix what is broken.
 
-It looks at the daemon, your login, the trackers, the clocks, the port that other members use, the gateway, disk space, open files, keys, hashing, the HEIC decoder, shares, folders, and files that only one computer has. It lists the ports that must be open, and for whom. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
+It checks the daemon, your login, the trackers, the clocks, the port that other members use, the gateway, disk space, open files, keys, hashing, the HEIC decoder, shares and folders. It names the files that only one computer has. It also lists the ports that must be open, and for whom.
+
+Warnings do not change the exit number. If a check finds something broken, the exit number is that of the first such check.`;
   static override examples = ['mt doctor', 'mt doctor --json'];
   static override errors = [
     ...DAEMON_ERRORS,

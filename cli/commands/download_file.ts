@@ -16,17 +16,17 @@ import { formatSize, parseVersion, plural, shortHash } from '../render/units.ts'
 
 export default class DownloadFile extends BaseCommand<'download_file'> {
   static override description =
-    `Fetches a file or a directory from the members who have it. Each piece is checked as it arrives, and you share it from then on.
+    `Fetches a file or a directory from the members who have it. Each piece is checked as it arrives, and you share the file from then on.
 
-A terminal shows its progress, and marks each piece with the letter of the member who sent it. The download belongs to the daemon: it continues when you press Ctrl-C, when nobody has the file online for 30 s, or when the disk was full and has room again.
+The daemon does the download, so it continues after you press Ctrl-C. It also continues if the command gives up, because nobody who has the file was online for 30 s or because the disk was full. At a terminal, the progress bar marks each piece with the initial of the member who sent it.
 
-If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy. A content that the group needs is kept as <name>.old-1, unless another computer confirms its copy.
+If the destination has an earlier version, only the differences are fetched, and the new version replaces the old one in one step. If you have changed the file at the destination, the download is refused. --force overwrites your change, and keeps no copy of it. But if the group still needs the replaced content, and no other computer confirms a copy, that content is kept as <name>.old-1.
 
-A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. An earlier version is replaced as a whole. If you changed it, add --force, which keeps yours as <name>.old. With -T, another existing directory, such as a volume, is filled like a subdirectory's copy.
+A path that ends with a slash fetches that subdirectory of the group once, into a directory that does not sync. Run the command again to continue after an interruption, or to fetch what is new. Files that the group has moved or deleted stay on your disk, unless you add --delete. If you have changed files there, the download is refused, and --force moves them to <directory>.old. In a script, add -T, so that the files always go directly into the destination.
 
-Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection. Inside another group's folder, you must name the destination.
+A directory that was shared as one item is replaced as a whole. Its first download needs twice its size on the disk, and a later one needs room only for what has changed. If you have changed your copy, add --force, which keeps your copy as <name>.old. With -T, you can also fill an existing directory, such as a mounted volume.
 
-Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once. Run it again to continue after an interruption, or to fetch what is new; files that the group has moved or deleted stay with a warning, unless you add --delete. Files that you changed are refused, and --force moves them to <directory>.old. In a script, add -T, so that the destination itself is always the copy.`;
+If you run the command inside the group's synced folder and name no destination, the file or directory is fetched into its own place there. It is also added to this computer's selection. Inside another group's folder, you must name the destination.`;
   static override examples = [
     'mt download_file lab node.tar',
     {

@@ -14,9 +14,9 @@ export default class DownloadSnapshot extends BaseCommand<'download_snapshot'> {
   static override description =
     `Writes exactly the files of a snapshot into a new or empty directory, which does not sync.
 
-The files appear when all of them have arrived. After an interruption, the same command continues with what was fetched.
+The files appear when all of them have arrived. After an interruption, run the same command again, and it continues with what was fetched.
 
-With --update, a directory that holds a snapshot of the group becomes equal to this one, and only what differs is fetched. If you changed or added files there, nothing is touched; --force moves them to <directory>.old. Files such as .DS_Store are not compared.`;
+--update turns a directory that has another snapshot of the group into this one, and fetches only the differences. If you have changed or added files there, the update is refused, and --force moves those files to <directory>.old. Files such as .DS_Store are not compared.`;
   static override examples = [
     'mt download_snapshot lab submitted paper-data',
     { description: 'Move on to a later snapshot:', command: 'mt download_snapshot lab revised paper-data --update' },

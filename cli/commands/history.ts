@@ -24,7 +24,11 @@ const FOLLOW_MS = 1_000;
 export default class History extends BaseCommand<'history'> {
   static override description = `Shows the history of a group, oldest first. Only members can see it.
 
-It tells who published, replaced, renamed, restored or removed a file, and who joined or left. A burst of changes is one line, which ends with the revision before it; --json lists every event, fetches included. With --since and no group, it covers all your groups. The trackers keep a group's events for 30 days.`;
+The history says who published, replaced, renamed, restored or removed a file, and who joined or left. The trackers keep it for 30 days.
+
+Many changes in a row are shown as one line. That line ends with the revision before those changes, which you can give to mt rewind. --json lists every event, including fetches.
+
+With --since and no group, the command shows the history of all your groups.`;
   static override examples = [
     'mt history lab',
     { description: 'In all your groups:', command: 'mt history --since yesterday 6pm' },

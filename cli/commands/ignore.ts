@@ -30,11 +30,21 @@ import { table } from '../render/table.ts';
 export default class Ignore extends BaseCommand<'ignore'> {
   static override description = `Lists or changes the rules for paths that do not sync.
 
-Rules use .gitignore syntax. Quote them, so that your shell does not expand them. A path on disk inside the folder becomes the rule for that path. It says how many paths a new rule matches, and warns if none. Ignoring a path never deletes it, here or in the group.
+Rules use the syntax of .gitignore. Put them in quotes, so that your shell does not expand them. You can also give the path of a file inside the folder, which becomes the rule for that file. The command says how many paths a new rule matches, and warns if it matches none. Ignoring a path never deletes it, here or in the group.
 
-Before it removes or negates a rule, it lists the files that this computer would then publish, and asks. On other computers, such files wait until their users confirm them.
+Removing or negating a rule can publish files. So the command first lists the files that this computer would then publish, and asks. On other computers, such files wait until their users confirm them.
 
-A rule has one of five sources. fixed: always applies (.git, our own files and data, links that leave the folder, sockets, devices). default: hidden files (except in a --team group), temporary and lock files of editors and databases, and system files; --remove overrides it, and so does a ! rule with the same pattern or a literal name. gitignore: from the folder's .gitignore files, after --gitignore on; until then, they apply only to new names that begin with a dot, such as .env. group: set by the owner or an admin, applies to every member. local: set with --local, applies to this computer.`;
+The list shows the source of each rule:
+
+fixed: These rules always apply. They cover .git, mini-torrent's own files, sockets, devices, and links that leave the folder.
+
+default: These cover the temporary and lock files of editors and databases, and system files. Except in a --team group, they also cover hidden files. To override one, use --remove, or add a ! rule with the same pattern or with a file's name.
+
+gitignore: These are the lines of the folder's .gitignore files. They apply after --gitignore on. Until then, they apply only to new names that begin with a dot, such as .env.
+
+group: The owner or an admin sets these, and they apply to every member.
+
+local: You set these with --local, and they apply to this computer.`;
   static override examples = [
     { description: 'List the rules:', command: 'mt ignore lab' },
     { description: 'For every member:', command: "mt ignore lab node_modules/ '*.o'" },

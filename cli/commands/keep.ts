@@ -13,13 +13,17 @@ const COUNT_MAX = 999_999;
 
 export default class Keep extends BaseCommand<'keep'> {
   static override description =
-    `Keeps a copy of a group's files in a directory. Members can then fetch them while their publishers are offline. It receives every file and every new version until mt unkeep. Local changes in the directory are neither overwritten nor published.
+    `Keeps a copy of a group's files in a directory, so that members can fetch them while their publishers are offline.
 
-Removed files and earlier versions stay in the archive, the hidden directory .mt-kept, for 30 days or --undo-days, if there is room. mt restore_file brings them back.
+The directory receives every file and every new version until mt unkeep. If you change a file there, your change is neither overwritten nor published.
 
---room is a quota. Files with the fewest copies are fetched first. When the quota is reached, archived versions are evicted first, then files that at least two other computers have. A last copy is never evicted.
+Removed files and earlier versions move to the version archive, which is the hidden directory .mt-kept. If there is room, they stay there for 30 days, or for --undo-days. mt restore_file brings them back.
 
-Run the command again to change an option. Those that you leave out stay, and the value off removes one. With another directory it moves the folder there with its limits, also to another disk; a synced folder stays two-way.`;
+--room limits the space that the directory takes. The files with the fewest copies are fetched first. At the limit, earlier versions are deleted first, and then files that at least two other computers have. A last copy is never deleted.
+
+To change an option, run the command again. The options that you leave out stay as they are, and the value off removes an option.
+
+To move the folder, also to another disk, run the command with the new directory. The folder keeps its limits. If it is a synced folder, it goes on syncing in both directions.`;
   static override examples = [
     'mt keep lab /srv/lab',
     { description: 'In at most 500 GB:', command: 'mt keep lab /srv/lab --room 500G' },

@@ -8,9 +8,11 @@ import { formatLimit } from '../render/units.ts';
 export default class Limits extends BaseCommand<'limits'> {
   static override description = `Shows or sets how fast this computer may send and receive.
 
-A new limit applies at once, also to running transfers, and stays after a restart. M means 1,048,576 bytes per second, so 20M is 20,971,520; Mbit means 1,000,000 bits per second. 0 means no limit. Flags and the configuration file of mt-peerd take precedence at its next start.
+A new limit applies at once, also to running transfers, and stays after a restart. If mt-peerd has a limit in its flags or its configuration file, that limit applies again at its next start.
 
-Without an upload limit, uploads over the internet yield: they slow down when they delay other traffic, such as calls.`;
+M means 1,048,576 bytes per second, so 20M is 20,971,520. Mbit means 1,000,000 bits per second. 0 means no limit.
+
+Without an upload limit, uploads over the internet slow down by themselves when they delay other traffic, such as calls.`;
   static override examples = [
     'mt limits',
     { description: 'Send at most 2 MB/s, receive without a limit:', command: 'mt limits --up 2M --down 0' },

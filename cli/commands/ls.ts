@@ -23,7 +23,9 @@ const COLUMNS: readonly ListColumn<SizeRow>[] = [
 export default class Ls extends BaseCommand<'ls'> {
   static override description = `Lists all groups, or one directory of a group with sizes and copies.
 
-Without a group it is short for mt list_groups. A group without a path shows its top directory at a terminal, and is short for mt list_files in a pipe or with --json. A directory's size and files are totals, and its copies are the least of any file below it. Copies are the computers that have a file, online or not.`;
+The copies of a file are the computers that have it, online or not. For a directory, the size and the number of files are totals. Its number of copies is the lowest of any file below it.
+
+Without a group, this command is short for mt list_groups. With a group and no path, it shows the group's top directory at a terminal. In a pipe or with --json, it is then short for mt list_files.`;
   static override examples = [
     'mt ls',
     'mt ls lab',

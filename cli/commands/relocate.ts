@@ -5,11 +5,15 @@ import { groupArg, optionalArg, requiredArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Relocate extends BaseCommand<'relocate'> {
-  static override description = `Tells the daemon where shared files are now, after you moved or renamed them.
+  static override description = `Tells the daemon where shared files are now, after you have moved or renamed them.
 
-The daemon reads the file once. If its content is the same, it is shared from its new place. Other missing shares that have moved with it are found too, each in its own group. With only a directory, the daemon searches it for all missing shares. If a group and a share of the implied group have the same name, the share is meant.
+You rarely need this command, because the daemon finds files that were moved nearby. mt show_shares lists the files that are missing.
 
-You rarely need this command: the daemon finds files by itself that were moved nearby. mt show_shares lists those that are missing.`;
+The daemon reads the file once. If its content is the same, the file is shared from its new place. Other missing files that have moved with it are found too, also those of other groups.
+
+If you give only a directory, the daemon searches it for all missing files.
+
+If you leave out the group, and your first argument names both a group and a shared file, it means the file.`;
   static override examples = [
     'mt relocate lab node.tar /archive/2026/node.tar',
     { description: 'After moving many shares to another disk:', command: 'mt relocate lab /mnt/archive' },

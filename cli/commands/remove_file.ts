@@ -11,7 +11,11 @@ export default class RemoveFile extends BaseCommand<'remove_file'> {
   static override description =
     `Removes a file or a directory from a group for everyone. The owner, admins and the publisher can do this.
 
-It leaves the folders of those who keep or sync the group. Ignored files and other copies stay on their disks. Name a directory with a closing slash. mt restore_file brings it back while somebody has a copy, and mt purge makes that impossible.`;
+To name a directory, end its path with a slash.
+
+The file disappears from the folders of everybody who keeps or syncs the group. Ignored files, and copies outside those folders, stay on the members' disks.
+
+mt restore_file brings the file back while somebody has a copy. mt purge makes that impossible.`;
   static override examples = ['mt remove_file lab node.tar', 'mt remove_file lab node_modules/'];
   static override args = { group_id: explicitGroupArg, file_name: pathArg };
   static override errors = [...FILE_CHANGE_ERRORS, 'LOCKED'] as const;

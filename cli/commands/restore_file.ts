@@ -13,12 +13,15 @@ import { parseVersion, plural } from '../render/units.ts';
 type Target = Pick<GroupPath, 'path' | 'isDirectory'>;
 
 export default class RestoreFile extends BaseCommand<'restore_file'> {
-  static override description =
-    `Brings back an earlier version of a file, or a removed file. For a directory, it brings back all files, links and empty directories that were removed from it, and for a slash alone all of the group. In a synced folder you can also give the path on disk.
+  static override description = `Brings back an earlier version of a file, or a removed file or directory.
 
-The publisher of the file, the owner and admins can do this, while a computer that has the content is online. It becomes the newest version, which members fetch as usual. Only in synced and kept directories does a file on a disk change.
+For a directory, it brings back all files, links and empty directories that were removed from it. A slash alone stands for the whole group. Inside a synced folder, you can also give the path on the disk.
 
-If a part of a directory does not come back, the exit number is 7 for a file that no computer has or confirms, and otherwise 9.`;
+The file's publisher, the owner and admins can do this. A computer that has the content must be online.
+
+The restored content becomes the file's newest version. Synced and kept folders receive it by themselves. A copy that was downloaded elsewhere does not change.
+
+If a part of a directory does not come back, the command fails. The exit number is 7 if no computer has or confirms a file's content, and 9 for any other reason.`;
   static override examples = [
     { description: 'Bring back what was removed:', command: 'mt restore_file lab report.pdf' },
     { description: 'Bring back a deleted directory:', command: 'mt restore_file lab notes/' },

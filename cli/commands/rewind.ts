@@ -24,9 +24,11 @@ export default class Rewind extends BaseCommand<'rewind'> {
   static override description =
     `Returns a group's files, or one directory, to an earlier moment. It undoes edits, deletions, renames and new files, for every member.
 
-It shows what it will do and asks first. It adds new versions and erases no history, so you can undo it. If it is interrupted, run it again.
+The command shows what it will do, and asks first. It adds new versions and erases no history, so you can undo a rewind. If it is interrupted, run it again.
 
-A file stays as it is if no computer that is online has its earlier content, and the exit number is then 7. It is 9 if a file stays only because somebody has changed it later, or if a file gets an older version because the exact one was thinned out.`;
+A file stays as it is if no computer that is online has its earlier content. The exit number is then 7.
+
+The exit number is 9 if a file stays as it is because somebody has changed it later. It is also 9 if the exact version is no longer kept, so that a file gets an older one.`;
   static override examples = [
     { description: 'See what would change:', command: 'mt rewind lab --to 2h --dry-run' },
     { description: 'Return one directory to a snapshot:', command: 'mt rewind lab data --to submitted' },

@@ -2,12 +2,13 @@ import { BaseCommand } from '../common/base-command.ts';
 import { describeOnlyHere, describePendingRequests } from '../render/units.ts';
 
 export default class Shell extends BaseCommand<'shell'> {
-  static override description =
-    `Opens a prompt for several commands in a row. There you leave out the mt before each command. The prompt names the user who is logged in.
+  static override description = `Opens a prompt at which you type several commands in a row, without the mt before each.
 
-Tab completes commands, groups and file names. quit or Ctrl-D leaves the prompt. Its history is in a file that only you can read, and never contains a password. Commands can also come from a file or a pipe; the exit number is then that of the last one. Lines that begin with # are comments.
+The prompt names the user who is logged in. Tab completes commands, groups and file names. quit or Ctrl-D leaves the prompt. The history is in a file that only you can read, and never contains a password.
 
-A q at the end of a line only ends it, unless the command needs it as an argument; write 'q' in quotes to mean the name. upload_file <group_id> <file_name> <size> q shares that file.`;
+Commands can also come from a file or a pipe. The exit number is then that of the last command. Lines that begin with # are comments.
+
+A line may end with a lone q, which is ignored unless the command needs it as an argument. To mean a file or group with that name, write 'q' in quotes. The form upload_file <group_id> <file_name> <size> q is accepted too, and shares that file.`;
   static override examples = ['mt shell', { description: 'Commands from a file:', command: 'mt shell < commands.txt' }];
 
   override async run(): Promise<void> {

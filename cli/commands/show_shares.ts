@@ -9,10 +9,19 @@ import { withSlashes } from '../render/paths.ts';
 import { table } from '../render/table.ts';
 
 export default class ShowShares extends BaseCommand<'show_shares'> {
-  static override description =
-    `Lists the single files that you share from this computer, and their state. The files of a synced folder are listed only if they are damaged, with --only-here, and with --json.
+  static override description = `Lists the single files that you share from this computer, and their state.
 
-shared: all is well. pending: the trackers do not know about it yet. missing or changed: the file on the disk was moved, deleted or edited, so nobody can fetch it from you. damaged: some pieces are damaged; the others are still shared. not_shared: nobody is logged in.`;
+The files of a synced folder are listed only if they are damaged, or if you add --only-here or --json.
+
+shared: Other members can fetch the file.
+
+pending: The trackers do not know about the file yet.
+
+missing, changed: The file on the disk was moved, deleted or edited, so nobody can fetch it from you.
+
+damaged: Some pieces are damaged. The other pieces are still shared.
+
+not_shared: Nobody is logged in.`;
   static override examples = [
     'mt show_shares',
     { description: 'Files that only this computer has:', command: 'mt show_shares --only-here' },

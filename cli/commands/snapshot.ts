@@ -11,11 +11,13 @@ import { formatSize, plural } from '../render/units.ts';
 
 export default class Snapshot extends BaseCommand<'snapshot'> {
   static override description =
-    `Names the group's files as they are now. The members' computers retain these versions for as long as the snapshot exists.
+    `Gives a name to the group's files as they are now. The members' computers keep these versions for as long as the snapshot exists.
 
-It first publishes what was saved in this computer's folder, for up to 10 seconds or a longer --timeout. It names what is still unpublished or ignored.
+The command first publishes what was saved in this computer's folder. It waits up to 10 seconds for that, or for a longer --timeout. It then names the files that are still unpublished, and those that are ignored.
 
-A file that no second computer has is copied to the folder's archive. If that is not possible, the command waits as long again for another computer to fetch it. The snapshot is always taken, but the exit code is 9 while one edit would destroy a file of it.`;
+If only this computer has a file, editing it would destroy the snapshot's version. So such a file is copied to the folder's version archive. If that is not possible, the command waits as long again for another computer to fetch the file.
+
+The snapshot is always taken. The exit number is 9 if one edit could still destroy a file of it.`;
   static override examples = ['mt snapshot lab submitted'];
   static override args = {
     group_id: groupArg,

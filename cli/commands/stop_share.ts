@@ -7,7 +7,9 @@ import { escapeForTerminal } from '../render/escape.ts';
 export default class StopShare extends BaseCommand<'stop_share'> {
   static override description = `Stops sharing a file. The file stays on your disk.
 
-It also withdraws a folder's copy and the file's earlier versions, which can then be restored only if another computer has them. If nobody else shares the file, it leaves the group. If you had replaced a version that another member's folder still shows, that version becomes current again.`;
+If nobody else shares the file, it is removed from the group. But if you had replaced a version that another member's folder still has, that version becomes current again.
+
+This computer also stops offering the copy in its folder, and the file's earlier versions. Those versions can then be restored only if another computer has them.`;
   static override examples = ['mt stop_share lab node.tar'];
   static override args = { group_id: explicitGroupArg, file_name: pathArg };
   static override flags = {

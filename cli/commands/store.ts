@@ -11,13 +11,13 @@ import { retiredCopySentence } from '../render/purges.ts';
 import { describeStoreProblem } from '../render/store-problems.ts';
 
 export default class Store extends BaseCommand<'store'> {
-  static override description = `Says whether the server stores a team group.
+  static override description = `Shows or sets whether the server stores a team group.
 
-A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. With only a group, it shows the current setting.
+A stored group's files and earlier versions are available while the members' computers are off. They are also in the server's off-site copy. Only the owner can change the setting.
 
-Turning it off is refused while only the server has a current file, a file of a snapshot or one in the Trash. It is also refused if one edit on a member's computer could then destroy a snapshot's file. A download or single share on another computer does not count as a copy.
+You cannot turn it off while only the server has a current file, a file of a snapshot or a file in the Trash. You also cannot turn it off if one edit on a member's computer could then destroy a file of a snapshot. A download or a single share on another computer does not count as a copy.
 
-No purge reaches the copy that the store leaves behind, so the command offers to delete it. That needs computers that are online to confirm every current file and snapshot, also with --yes. Without a terminal, --delete needs --yes.`;
+When you turn it off, the command asks whether to delete the server's copy too, because later purges would not reach that copy. Before the copy is deleted, computers that are online must confirm that they have every current file and every snapshot. Without a terminal, --delete needs --yes, which does not skip that check.`;
   static override examples = ['mt store lab', { description: 'Keep it off the server:', command: 'mt store lab off' }];
   static override args = {
     group_id: groupArg,

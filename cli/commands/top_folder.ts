@@ -10,13 +10,13 @@ import { topFolderText } from '../render/top-folder.ts';
 
 export default class TopFolder extends BaseCommand<'top_folder'> {
   static override description =
-    `Lets your team groups appear in one directory. Each gets a synced folder there, also those that you join later. Without arguments, it shows the top folder and the groups that wait.
+    `Lets your team groups appear in one directory, the top folder. Without arguments, it shows the top folder and the groups that wait.
 
-A group waits if it is larger than 1 GiB, if it does not fit on the disk, or if somebody added you who may edit none of your other groups. It also waits if the directory that you choose has a copy of its folder, or a directory with its name. mt sync with a directory accepts it.
+Each team group gets a synced folder there, including the groups that you join later. You can rename those folders. A group that has or had a folder on this computer is left alone. Files directly in the top folder do not sync.
 
-A group that has or had a folder on this computer is left alone. Files in the top folder itself do not sync. You can rename a group's directory.
+Some groups wait until you accept them, with mt sync and a directory. A group waits if it is larger than 1 GiB, or if it does not fit on the disk. It waits if the person who added you may edit none of your other groups. It also waits if the top folder already has a directory with its name, or a copy of its folder.
 
-To move the top folder, use --move. Moving it to another disk by hand can delete its files for everybody.`;
+To move the top folder, use --move. If you move it to another disk by hand, its files can be deleted for everybody.`;
   static override examples = [
     'mt top_folder ~/Acme',
     { description: 'Show the groups that wait:', command: 'mt top_folder' },

@@ -5,11 +5,11 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { quoteForShell } from '../render/quoted.ts';
 
 export default class Unkeep extends LeavingCommand<'unkeep'> {
-  static override description = `Stops keeping a group's files. No new ones are fetched.
+  static override description = `Stops keeping a group's files, so that no new ones are fetched.
 
-The files stay on this computer, and stay shared. mt stop_share ends that.
+The files stay on this computer, and stay shared. To stop sharing them, use mt stop_share.
 
-If some of the files are not published, or no other computer has them, it names them and asks. It also asks if it cannot check that, as while the server does not answer. Without a terminal, that needs --yes.`;
+The command asks first if some files are not published, or if no other computer has them. It also asks if it cannot check that, such as while the server does not answer. Without a terminal, you then need --yes.`;
   static override examples = ['mt unkeep lab'];
   static override args = { group_id: groupArg };
   static override errors = [...CHANGE_ERRORS, ...GROUP_ERRORS, 'NEEDS_ATTENTION'] as const;

@@ -20,13 +20,15 @@ const KEEPERS_MS_MAX = 2_500;
 
 export default class UploadFile extends BaseCommand<'upload_file'> {
   static override description =
-    `Shares a file or a directory with a group. It stays where it is; members fetch it from your computer.
+    `Shares a file or a directory with a group. It stays where it is, and members fetch it from your computer.
 
-The trackers get its name, size and checksums, never its content. A directory is shared as a whole, with everything in it except symbolic links and special files, which are refused. OS metadata such as .DS_Store is left out. If you change the file later, share it again with --replace: it becomes the new version, and members who have the old one fetch only what differs.
+The trackers get the file's name, size and checksums, but never its content. The command says how many other computers have a complete copy, so you know when you can turn this computer off. If a member keeps the group's files (mt keep), the first copy is made at once.
 
-If the group already has the same file, you become one more source for it. If it has a different file of this name, yours is refused, unless --replace makes it the new version. Only the one who first shared the file, the owner and admins may do that, unless the group lets everyone edit; a version that you have not had yet is replaced only with --force.
+A directory is shared as one item, with everything in it. OS metadata such as .DS_Store is left out. A directory that contains a symbolic link or a special file is refused.
 
-It then says how many others have a complete copy, so you know when you can turn this computer off. They can go on fetching it in the background while it is on. Where members keep the group's files (mt keep), that takes a moment.`;
+If the group already has the same file, you become one more source for it. If the group has a different file of this name, yours is refused.
+
+To publish a new version, add --replace. Members who have the old version then fetch only the differences. The member who first shared the file, the owner and admins may replace it. In a group that lets everyone edit, every member may. If somebody has published a version that you have not had yet, you also need --force.`;
   static override examples = [
     'mt upload_file ./node.tar lab',
     "mt upload_file 'holiday photos.zip' family",

@@ -13,11 +13,15 @@ import { plural } from '../render/numbers.ts';
 export default class Wait extends BaseCommand<'wait'> {
   static override description = `Waits until a group's folder is up to date.
 
-It scans the folder, then returns once this computer has published all its changes and has everything that the group had at that moment. Ignored and deselected paths do not count, nor do files that exceed a keeper's --room.
+The command scans the folder. It returns once this computer has published all its changes, and has received everything that the group had at that moment. Ignored and deselected paths do not count. Files that exceed a keeper's --room do not count either.
 
-With --for or --everyone, it also waits for the changes that those computers are publishing, such as the files of a first sync. --everyone also waits until this computer's files have a second copy, and warns of those that no computer takes. A store or folder on a write-back mount does not count as a copy, so that wait ends with NEEDS_ATTENTION.
+With --for or --everyone, it also waits for the changes that those computers are publishing, such as the files of a first sync.
 
-There is no time limit unless you give --timeout. If only a person can unblock the folder, it fails with NEEDS_ATTENTION and says why. A file that was once ignored and waits for your confirmation only causes a warning, unless the group has another file at its path.`;
+--everyone also waits until this computer's files have a second copy, and warns of the files that no computer will fetch. A store or a folder on a write-back mount does not count as a copy, so waiting for one ends with NEEDS_ATTENTION.
+
+There is no time limit unless you give --timeout. If only a person can unblock the folder, the command fails with NEEDS_ATTENTION, and says why.
+
+A file that was once ignored, and now waits for your confirmation, only causes a warning. But the command fails if that file keeps the group's file of the same path from being fetched.`;
   static override examples = [
     'mt wait lab',
     { description: 'Until bob has your changes too:', command: 'mt wait lab --for bob' },

@@ -14,11 +14,13 @@ export default class Watch extends BaseCommand<'watch'> {
   static override description =
     `Publishes every file in a directory and its subdirectories to a group, and keeps doing so. Without arguments, it lists the watched directories.
 
-A new or edited file is published once it has not changed for 2 s. A rename is published too; a deletion is not. Nothing is fetched, and nothing is written into the directory. Hidden and temporary files are ignored; mt ignore lists the rules.
+A new or edited file is published once it has not changed for 2 s. A rename is published too, but a deletion is not. Nothing is fetched, and nothing is written into the directory. Hidden and temporary files are ignored, and mt ignore lists the rules.
 
-Repeating the command lists the files that wait for confirmation, and asks whether to publish them. If you have had a local rule or a waiting file in a watch of this group, a new watch also lists its unpublished files and asks.
+If you repeat the command, it lists the files that wait for confirmation, and asks whether to publish them.
 
-Watching continues across restarts until mt unwatch. For both directions, use mt sync.`;
+An earlier watch of yours in this group may have kept files private, for example with a local rule. In that case, a new watch first lists the files that it would publish, and asks.
+
+Watching continues across restarts until mt unwatch. To sync in both directions, use mt sync.`;
   static override examples = [
     'mt watch ~/outbox lab',
     { description: 'Only the files at its top:', command: 'mt watch ~/outbox lab --no-subdirectories' },

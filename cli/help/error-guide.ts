@@ -13,7 +13,7 @@ export interface ErrorEntry {
 export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   INTERNAL: {
     means: 'Something unexpected went wrong in a program.',
-    why: 'This is a bug in mini-torrent. Nothing that was confirmed to you is lost.',
+    why: 'This is a bug in mini-torrent. Every change that a command has reported as done is kept.',
     todo: "Look at the end of the program's log (`peerd.log` in the data directory, or `journalctl`) and report it with those lines.",
   },
   USAGE: {
@@ -89,7 +89,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   FORBIDDEN: {
     means: 'You are not allowed to do this.',
     why: 'Only the publisher of a file and the owner and admins of its group can change or remove the file, unless the group lets everyone do that: `mt allow_edits`. A reader can change nothing. There are also limits for each user, which the message names.',
-    todo: 'Do what the message suggests. The person who runs the trackers raises a limit with `mt trackerd limits`.',
+    todo: 'Do what the message suggests. The person who runs the trackers can raise a limit with `mt trackerd limits`.',
   },
   LOCKED: {
     means: 'Another member has locked the file.',
@@ -108,7 +108,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   NO_SUCH_MEMBER: {
     means: 'This user is not a member of the group, or this tracker does not belong to the cluster.',
-    why: 'The name or number may be mistyped, or was removed before.',
+    why: 'The name or number may be mistyped, or the member may have been removed.',
     todo: '`mt list_members <group_id>` lists the members, and `mt trackerd members list` the trackers.',
   },
   NO_SUCH_FILE: {
@@ -128,7 +128,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   NO_SUCH_COMPUTER: {
     means: 'No computer has this id or name.',
-    why: "It was forgotten already, or it is another member's and no group was named.",
+    why: "The computer may be retired already. To find another member's computer, you must name a group.",
     todo: '`mt computers` lists your own, and `mt computers <group_id>` those of a group.',
   },
   NO_SUCH_LINK: {
@@ -178,7 +178,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   TIMEOUT: {
     means: 'The answer took too long.',
-    why: 'The other program is overloaded, frozen or far away. After `upload_file --copies`: too few others have all of the file yet. It is shared all the same.',
+    why: 'The other program is overloaded, frozen or far away. After `upload_file --copies`, this error means that too few other computers have the whole file yet. The file is shared all the same.',
     todo: 'Try again, or wait longer with `--timeout SECONDS`.',
   },
   INTEGRITY: {
@@ -194,7 +194,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   DISK_FAILED: {
     means: 'The disk does not answer, or answers with an error.',
     why: 'It was pulled out, a network mount lost its server, or it is broken.',
-    todo: 'Mount it again: downloads go on by themselves. If that does not help, look at what the system says of the disk (dmesg).',
+    todo: 'Mount the disk again, and downloads continue by themselves. If that does not help, read the system log, on Linux with `dmesg`.',
   },
   PERMISSION: {
     means: 'The operating system does not allow it.',
@@ -209,12 +209,12 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   DATA_DIR_LOCKED: {
     means: 'Another daemon already uses this data directory, on this computer or on the one that the message names.',
     why: "Two daemons would damage each other's data.",
-    todo: 'Use the daemon that runs. To start a second one, copy the lines in the message.',
+    todo: 'Use the daemon that is running. To start a second daemon, run the commands that the message shows.',
   },
   NEEDS_ATTENTION: {
-    means: 'A folder cannot become up to date until a person acts.',
-    why: 'Examples are a missing or paused folder, an edit that you may not publish, and a name that this disk cannot store.',
-    todo: '`mt sync <group_id>` lists each problem with its reason. Syncing continues by itself once the cause is gone.',
+    means: 'A person must decide or repair something first.',
+    why: 'Either the command could lose or publish files, and nobody could answer its question. Or a folder cannot become up to date, for example because it is missing or paused, or has an edit that you may not publish.',
+    todo: 'If the message names a loss or files that would be published, and you accept that, repeat the command with `--yes`. For a folder, `mt sync <group_id>` lists each problem. Syncing continues by itself once the cause is gone.',
   },
   USER_EXISTS: {
     means: 'This user name is taken.',
@@ -244,7 +244,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   VERSION_CONFLICT: {
     means: 'Somebody replaced the file after you last had it.',
     why: 'The command was refused, so that you do not overwrite a version that you have not seen.',
-    todo: 'Fetch the newest version to another place with `mt download_file`, bring the two together, and share the result with `--replace`. Or replace it anyway with `--force`.',
+    todo: 'Fetch the newest version to another place with `mt download_file`, merge your changes into it, and share the result with `--replace`. Or replace it anyway with `--force`.',
   },
   ALREADY_SHARED: {
     means: 'You already share this file.',
@@ -273,7 +273,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   PROTOCOL_VERSION: {
     means: 'One of the two programs is too old for the other, or a new feature waits for a tracker.',
-    why: 'A daemon was upgraded before its trackers, a program is older than 0.11.0, or a tracker is not upgraded yet.',
+    why: 'A daemon was upgraded before its trackers, a program is several releases old, or one of the trackers is not upgraded yet.',
     todo: 'Update the older one: first the trackers, then the daemons.',
   },
   TOO_LARGE: {
@@ -283,7 +283,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   OVERLOADED: {
     means: 'The other program has too much to do, or you asked for too much at once.',
-    why: 'Connections, new accounts and the like are limited for each address, so that there is room for everybody.',
+    why: 'Each network address may open only a limited number of connections and accounts, so that there is room for everybody.',
     todo: 'Try again later. The person who runs the trackers can raise the limit with `--max-connections-per-address`.',
   },
   CLIENT_EXPIRED: {

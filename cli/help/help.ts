@@ -32,13 +32,14 @@ import { contentsLines, hasPhrase, manualLines, printLines, readManual } from '.
 import { OCLIF_CONFIG } from './oclif-config.ts';
 import { commandBehind, nearestCommand, unknownCommand } from './unknown-command.ts';
 
-const SECTIONS = ['USAGE', 'DESCRIPTION', 'ARGUMENTS', 'FLAGS', 'ALIASES', 'EXAMPLES'];
 const NAME_COLUMNS = 20;
 const OPTIONS: Interfaces.HelpOptions = {
   docopts: false,
   flagSortOrder: 'none',
   maxWidth: Math.min(process.stdout.columns || 80, 100),
 };
+
+type Section = ReturnType<CommandHelp['sections']>[number];
 
 class MtCommandHelp extends CommandHelp {
   readonly #class: MtCommandClass;
@@ -63,12 +64,24 @@ class MtCommandHelp extends CommandHelp {
     return [this.command.id, ...usageOf(this.#class), '[flags]'].join(' ');
   }
 
-  protected override sections(): ReturnType<CommandHelp['sections']> {
+  protected override sections(): Section[] {
     const standard = super.sections();
-    const ordered = SECTIONS.map((header) => standard.find((section) => section.header === header)!);
-    if (this.#actions.length > 0)
-      return ordered.toSpliced(2, 0, { header: 'ACTIONS', generate: (_, header) => [{ header, body: this.#actions }] });
-    return [...ordered, { header: 'EXIT STATUS', generate: (_, header) => [{ header, body: this.#exits() }] }];
+    const ofOclif = (header: string): Section => standard.find((section) => section.header === header)!;
+    const own = (header: string, body: string | [string, string][]): Section => ({
+      header,
+      generate: () => (body.length > 0 ? [{ header, body }] : undefined),
+    });
+
+    // Most readers need only the first paragraph and an example, so the other paragraphs come after the flags.
+    const [summary = '', ...details] = (this.command.description ?? '').split('\n\n');
+    return [
+      ofOclif('USAGE'),
+      own('DESCRIPTION', this.wrap(summary)),
+      own('ACTIONS', this.#actions),
+      ...['EXAMPLES', 'ARGUMENTS', 'FLAGS', 'ALIASES'].map(ofOclif),
+      own('DETAILS', this.wrap(details.join('\n\n'))),
+      own('EXIT STATUS', this.#actions.length > 0 ? [] : this.#exits()),
+    ];
   }
 
   #exits(): [string, string][] {

@@ -7,7 +7,11 @@ import { userArg } from '../../input/arguments.ts';
 export default class OperatorRemove extends OperatorCommand<'operator remove'> {
   static override description = `Removes an account for good.
 
-The successor gets the groups that it owns. Without one, each passes to its longest-standing member, or ends. A group in which only readers would remain needs a successor. Its links pass to each group's owner, suspended. The invitations that it has used end. The answer names the other open invitations, and the files that only its computers have.`;
+The groups that the account owns pass to the successor whom you name. Without a successor, each group passes to its longest-standing member, and a group without other members ends. If only readers would remain in a group, you must name a successor.
+
+The account's links are suspended, and pass to the owners of their groups. The invitations that the account has used end.
+
+The answer names the other open invitations, and the files that only the account's computers have.`;
   static override examples = [
     'mt operator remove bob --successor cat --dry-run',
     'mt operator remove bob --successor cat',

@@ -5,7 +5,9 @@ import { userArg } from '../../input/arguments.ts';
 export default class OperatorSuspend extends OperatorCommand<'operator suspend'> {
   static override description = `Shuts an account out, and deletes nothing.
 
-Its logins, transfers, app passwords, invitations, locks and links stop. The invitations that it has used end too, and the other open ones are named. It stays in its groups. mt operator resume lets it in again, and mt operator remove ends it.`;
+The account's logins, transfers, app passwords, invitations, locks and links stop. The invitations that it has used end too, and the answer names the other open invitations.
+
+The account stays in its groups. mt operator resume lets it in again, and mt operator remove removes it for good.`;
   static override examples = ['mt operator suspend bob'];
   static override args = { user_id: userArg };
   static override flags = YES_FLAG;

@@ -14,7 +14,9 @@ const SHADES = ['█', '▒', '░'] as const;
 export default class OperatorUsage extends OperatorCommand<'operator usage'> {
   static override description = `Shows the space that each group takes, largest first.
 
-The total has the current files, their earlier versions, and the deleted files in the Trash. Of a stored group, it counts the versions and deleted files that the store has. The column 'in store' is what its directory or bucket holds, at most 15 s ago. A bucket holds equal files once.`;
+The total includes the current files, their earlier versions, and the deleted files in the Trash. For a stored group, it counts only those earlier versions and deleted files that the store has.
+
+The column 'in store' shows the space that the group takes in the store's directory or bucket. That figure is at most 15 s old. A bucket holds equal files only once.`;
   static override examples = ['mt operator usage', 'mt operator usage --csv > usage.csv'];
   static override flags = CSV_FLAG;
   static override errors = LISTING_ERRORS;

@@ -31,6 +31,11 @@ test('mt help explains a cause, also one that has the name of an error code or a
   assert.match(await help('snapshot'), /USAGE.*because the snapshot <snapshot> has this version/s);
 });
 
+test("a command's help has one paragraph before its examples, and the others after its flags", async () => {
+  const { stdout } = await mt(['help', 'download_file']);
+  assert.match(stdout, /^DESCRIPTION\n(.+\n)+\nEXAMPLES\n[\s\S]*^FLAGS$[\s\S]*^DETAILS$[\s\S]*^EXIT STATUS$/m);
+});
+
 test('mt help searches the manual for a phrase, also if its first word names a cause or has actions', async () => {
   const help = async (phrase) => (await mt(['help', ...phrase.split(' ')])).stdout;
   assert.match(await help('lost laptop'), 'A laptop is lost');
