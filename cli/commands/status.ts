@@ -86,7 +86,7 @@ It also works when no tracker answers. On a server, it shows the server's warnin
   async #serverWarnings(): Promise<readonly ServerWarning[] | null> {
     // Most computers have never been a server, and need not load its code.
     if (!existsSync(ownServerDir(process.env))) return null;
-    const { fullStatus } = await import('../server/full-status.ts');
+    const { fullStatus } = await import('../common/server-status.ts');
     try {
       const status = await fullStatus({ signal: this.signal, connect: () => this.client(), checksPackages: false });
       return status?.warnings ?? null;

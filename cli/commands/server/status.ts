@@ -6,13 +6,13 @@ import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
 import { inUseElsewhereError } from '../../../codec/system/process/directory-claim.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { NO_AT_LOGIN } from '../../common/server-command.ts';
+import { fullStatus } from '../../common/server-status.ts';
 import { bucketFacts, healthFacts, warningFacts } from '../../render/health.ts';
 import { keyValueTable } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
 import { furtherWarnings } from '../../server/current-status.ts';
 import { readDocument, serverDir, storedOptions } from '../../server/files.ts';
-import { fullStatus } from '../../server/full-status.ts';
 import { fingerprintLines, flagsOf } from '../../server/messages.ts';
 import { withHost } from '../../server/network.ts';
 import {

@@ -1,12 +1,12 @@
 // The server's status with every warning, as `mt server status` and `mt status` show it.
 import type { ControlClient } from '../client/control-client.ts';
-import { currentStatus } from './current-status.ts';
-import { fullFolderWarnings } from './full-folders.ts';
-import { measureServer } from './measures.ts';
-import { offsiteHealth } from './offsite/health.ts';
-import { packageWarnings } from './packages.ts';
-import type { FullStatus } from './status.ts';
-import { withStoreWarnings } from './store-warnings.ts';
+import { currentStatus } from '../server/current-status.ts';
+import { fullFolderWarnings } from '../server/full-folders.ts';
+import { measureServer } from '../server/measures.ts';
+import { offsiteHealth } from '../server/offsite/health.ts';
+import { packageWarnings } from '../server/packages.ts';
+import type { FullStatus } from '../server/status.ts';
+import { withStoreWarnings } from '../server/store-warnings.ts';
 
 interface FullStatusOptions {
   readonly signal: AbortSignal;
