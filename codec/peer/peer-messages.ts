@@ -25,7 +25,7 @@
 //
 // A block (BLOCK_SIZE bytes of a piece) may come in several consecutive frames, so that notifications can interleave.
 // If the hello has `runs`, one frame may also hold a whole piece, and `offer`, `accept` and `got` may end with a number
-// of pieces.
+// of pieces. If the hello has `zstd`, the frame `zblock` may replace any block frame (compressed-block.ts).
 import * as v from 'valibot';
 import { TICKET_BYTES_MAX } from '../auth/ticket.ts';
 import { SIGNATURES_SIZE_MAX } from '../content/chunk-signatures.ts';
@@ -64,6 +64,7 @@ function bytesWhere(isValidLength: (length: number) => boolean, what: string) {
  * - `runs`: the dialler accepts runs of pieces; with `ranges`, it accepts a range that begins its piece in one frame.
  * - `sha1_states`: requests the frame `states`, which an acceptor sends only if it has them.
  * - `follows`: the trackers have referred the dialler to the acceptor's own download. It takes the frame `coming`.
+ * - `zstd`: the dialler accepts compressed content.
  */
 export const wantHelloSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -78,6 +79,7 @@ export const wantHelloSchema = v.strictObject({
   sha1_states: v.optional(v.boolean()),
   ranges: v.optional(v.boolean()),
   follows: v.optional(v.boolean()),
+  zstd: v.optional(v.boolean()),
 });
 /**
  * The first frame of a reversed connection (codec/tracker/tracker-rpc.ts, call_peer): the id of the request, and
@@ -133,7 +135,7 @@ export type SwitchRequest = v.InferOutput<typeof switchSchema>;
 /** A ping from this number on requests the peer's clock, which tells the delays of the two directions apart. */
 export const CLOCK_PING_MIN = 2 ** 32;
 
-/** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
+/** Payload of each frame without content. The code that knows the file checks the pieces against it. */
 const payloads = {
   /** Without a cause: another member must not choose which notice or button the page shows. */
   refused: bareErrorSchema,
@@ -208,9 +210,23 @@ const CALLED_BYTES_MAX = 128;
 export const BLOCK_FRAME_HEADER_SIZE = FRAME_PRELUDE_SIZE + 'block'.length + 4 + 8;
 /** The piece and offset at the start of a block frame's payload. */
 export const BLOCK_HEADER_SIZE = 8;
+/** The piece, offset and plain size at the start of a `zblock` frame's payload. */
+export const ZBLOCK_HEADER_SIZE = 12;
+
+/** The frames that carry content: plain, or compressed. */
+type ContentFrameType = 'block' | 'zblock';
+
+/** The place of a frame's content in its piece, and its plain size. */
+export interface BlockHeader {
+  readonly piece: number;
+  readonly offset: number;
+  readonly size: number;
+}
+
+type FrameRule = readonly [from: 'dialler' | 'acceptor' | 'both', bytesMax: number];
 
 /** For each frame after the hello, the side that may send it and the limit of its payload. */
-const FRAMES: Record<PeerFrameType | 'block', readonly [from: 'dialler' | 'acceptor' | 'both', bytesMax: number]> = {
+const FRAMES: Record<PeerFrameType | ContentFrameType, FrameRule> = {
   ping: ['both', SHORT_BYTES_MAX],
   pong: ['both', SHORT_BYTES_MAX],
   bitfield: ['both', PEER_PAYLOAD_BYTES_MAX],
@@ -235,6 +251,7 @@ const FRAMES: Record<PeerFrameType | 'block', readonly [from: 'dialler' | 'accep
   alive: ['acceptor', SHORT_BYTES_MAX],
   coming: ['acceptor', SHORT_BYTES_MAX],
   block: ['acceptor', BLOCK_HEADER_SIZE + BLOCK_SIZE],
+  zblock: ['acceptor', ZBLOCK_HEADER_SIZE + BLOCK_SIZE],
   states: ['acceptor', PIECE_COUNT_MAX * SHA1_SIZE + SHORT_BYTES_MAX],
   outline: ['acceptor', SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX],
   confirmed: ['acceptor', CONFIRM_BYTES_MAX + SHORT_BYTES_MAX],
@@ -250,7 +267,7 @@ export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', hello
     if ((type === 'called' || type === 'join') && from === 'dialler') return CALLED_BYTES_MAX;
     return type === 'refused' && from === 'acceptor' ? REFUSED_BYTES_MAX : undefined;
   }
-  if (type !== 'block' && !isPeerFrameType(type)) return undefined;
+  if (!isContentFrameType(type) && !isPeerFrameType(type)) return undefined;
   const [sender, bytesMax] = FRAMES[type];
   return sender === from || sender === 'both' ? bytesMax : undefined;
 }
@@ -270,7 +287,7 @@ export function encodePeerFrame<T extends PeerFrameType>(type: T, payload: v.Inf
 }
 
 /**
- * Reads the payload of any frame but `hello` and `block`; byte strings alias it.
+ * Reads the payload of any frame but `hello` and those with content; byte strings alias it.
  * @throws MtError PROTOCOL when it is not what that type carries.
  */
 export function decodePeerFrame<T extends PeerFrameType>(
@@ -322,6 +339,10 @@ export function isPeerFrameType(type: string): type is PeerFrameType {
   return Object.hasOwn(payloads, type);
 }
 
+export function isContentFrameType(type: string): type is ContentFrameType {
+  return type === 'block' || type === 'zblock';
+}
+
 export function encodePeerHello(hello: WantHello | Welcome): Buffer {
   return encodeFrame('hello', encodeCbor(hello));
 }
@@ -357,7 +378,7 @@ export function decodePeerHello<S extends typeof wantHelloSchema | typeof welcom
 const BLOCK_FRAME_HEADER = encodeFrameHeader('block', 0);
 
 /** Writes the header of a block frame at the start of a pooled buffer; the `size` bytes of content follow it. */
-export function writeBlockFrameHeader(into: Buffer, block: { piece: number; offset: number; size: number }): void {
+export function writeBlockFrameHeader(into: Buffer, block: BlockHeader): void {
   BLOCK_FRAME_HEADER.copy(into);
   const fields = BLOCK_FRAME_HEADER.length;
   into.writeUInt32BE(BLOCK_HEADER_SIZE + block.size, fields - 4);
@@ -370,13 +391,14 @@ export function writeBlockFrameHeader(into: Buffer, block: { piece: number; offs
  * @param payloadSize from the frame header.
  * @throws MtError PROTOCOL
  */
-export function readBlockHeader(
-  bytes: Buffer,
-  at: number,
-  payloadSize: number,
-): { piece: number; offset: number; size: number } {
+export function readBlockHeader(bytes: Buffer, at: number, payloadSize: number): BlockHeader {
   const size = payloadSize - BLOCK_HEADER_SIZE;
-  const header = { piece: bytes.readUInt32BE(at), offset: bytes.readUInt32BE(at + 4), size };
+  return requireWithinBlock({ piece: bytes.readUInt32BE(at), offset: bytes.readUInt32BE(at + 4), size });
+}
+
+/** Checks that content lies in one block, or begins its piece. @throws MtError PROTOCOL */
+export function requireWithinBlock(header: BlockHeader): BlockHeader {
+  const { size } = header;
   const withinBlock = header.offset % BLOCK_SIZE;
   // The frame's size limit decides whether it may hold a whole piece.
   if (size < 1 || (header.offset > 0 && withinBlock + size > BLOCK_SIZE)) {

@@ -1,5 +1,5 @@
 // The cases of `bench -- sites`. Each returns its figures as text, and leaves every folder in sync.
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,6 +19,8 @@ import { DSL, type Sites } from '../harness/sites.ts';
 import { until } from '../harness/until.ts';
 import { median } from './side-by-side.ts';
 import type { Prepare } from './sites-rivals.ts';
+import { csvFile, databaseFile, sourceFiles, xmlFile, zstdSizeOf } from './sites-samples.ts';
+import { cpuSeconds, sum } from './transfer-scenarios.ts';
 
 const KB = 1_000;
 const MB = 1_000_000;
@@ -43,6 +45,7 @@ interface Case {
 }
 
 const BOTH = ['syncthing', 'libtorrent'];
+const ALL = [...BOTH, 'syncthing-always'];
 
 export const CASES: Readonly<Record<string, Case>> = {
   documents: {
@@ -51,6 +54,23 @@ export const CASES: Readonly<Record<string, Case>> = {
     run: (scene) => add(scene, 'ann', randomFiles(80, 100 * KB)),
   },
   large: { what: '36 MB from a home', rivals: BOTH, run: (scene) => add(scene, 'ann', randomFiles(1, 36 * MB)) },
+  csv: { what: 'a CSV file of 24 MB from a home', rivals: ALL, run: (scene) => addSample(scene, csvFile(24 * MB)) },
+  xml: { what: 'an XML file of 24 MB from a home', rivals: ALL, run: (scene) => addSample(scene, xmlFile(24 * MB)) },
+  database: {
+    what: 'a SQLite database of 100,000 rows from a home',
+    rivals: ALL,
+    run: (scene) => addSample(scene, databaseFile(100_000)),
+  },
+  sources: {
+    what: 'about 1,000 source files from a home',
+    rivals: ALL,
+    run: (scene) => addSample(scene, sourceFiles(1_000)),
+  },
+  'home-photos': {
+    what: '4 × 3 MB that do not compress, from a home',
+    rivals: ALL,
+    run: (scene) => addSample(scene, randomFiles(4, 3 * MB)),
+  },
   insertion: {
     what: '1 MB inserted into 16 MB at a home',
     rivals: ['syncthing'],
@@ -131,6 +151,27 @@ async function add(
   sizeBytes = sizeOf(files),
 ): Promise<string> {
   return format(await measure(await prepare(from, files)), sizeBytes);
+}
+
+/** Sends files from a home. It also gives the uplink's bytes ÷ the files' compressed size, and the homes' CPU time. */
+async function addSample({ sites, prepare, measure }: Scene, files: Files): Promise<string> {
+  const zstdBytes = zstdSizeOf(files);
+  const { close, ...delivery } = await prepare('ann', files);
+  const pids = ['ann', 'bob'].flatMap((host) => processesOf(sites, host));
+  const cpuNow = (): number => sum(pids.map(cpuSeconds));
+  const cpuBefore = cpuNow();
+  const measurement = await measure(delivery);
+  const cpuS = cpuNow() - cpuBefore;
+  close?.();
+
+  const sizes = `${(sizeOf(files) / MB).toFixed(1)} MB, ${(zstdBytes / MB).toFixed(2)} at zstd 1`;
+  const sent = `uplink ${(measurement.bytes.annHome!.up / zstdBytes).toFixed(2)} × that`;
+  return `${format(measurement, sizeOf(files))} | ${sizes}, ${sent}, ${cpuS.toFixed(2)} CPU s`;
+}
+
+function processesOf(sites: Sites, host: string): number[] {
+  const lines = execFileSync('ip', ['netns', 'pids', sites.host(host).netns], { encoding: 'utf8' });
+  return lines.split('\n').filter(Boolean).map(Number);
 }
 
 async function editNote(scene: Scene): Promise<string> {

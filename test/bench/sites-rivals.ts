@@ -29,12 +29,17 @@ function placesOf(sites: Sites, hosts: readonly string[]) {
   });
 }
 
-export async function startSyncthing(sites: Sites, hosts: readonly string[], dir: string): Promise<Prepare> {
+export async function startSyncthing(
+  sites: Sites,
+  hosts: readonly string[],
+  dir: string,
+  compression: 'metadata' | 'always',
+): Promise<Prepare> {
   const start = Syncthing.prepare(
     dir,
     placesOf(sites, hosts).map((place) => ({ ...place, gui: '127.0.0.1:8384' })),
   );
-  const folders = new Map(hosts.map((host, index) => [host, start(index, {}).folder]));
+  const folders = new Map(hosts.map((host, index) => [host, start(index, { compression }).folder]));
 
   const isMeshed = (host: string): boolean => {
     const sockets = execFileSync('ss', ['-N', sites.host(host).netns, '-Htn', 'state', 'established']).toString();

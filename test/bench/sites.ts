@@ -1,7 +1,7 @@
 // The bytes on a team's lines, with real programs in the networks of harness/sites.ts. It needs root, a C compiler,
 // iproute2, nftables and ping.
 //
-//   npm run bench -- sites [--cases documents,large] [--products mt,syncthing,libtorrent]
+//   npm run bench -- sites [--cases documents,large] [--products mt,syncthing,syncthing-always,libtorrent]
 //
 //   --list                    names the cases, which run in the given order in one world; the default is all
 //   --desks 6, --nodes 24     the size of the office and of the rack
@@ -14,7 +14,8 @@
 //   --isolated                the desks cannot reach each other
 //   --network hub             a set-up of sites-networks.ts, which --list names too. VPNs need wg and wireguard-go
 //
-// ↑ and ↓ are a line's bytes divided by the size of the new data, where 1.05 is ideal.
+// ↑ and ↓ are a line's bytes divided by the size of the new data, where 1.05 is ideal without compression.
+// `syncthing-always` is Syncthing with `compression=always`.
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -45,7 +46,10 @@ const { values: flags } = parseArgs({
   },
 });
 const NAMES = v.parse(v.array(v.picklist(Object.keys(CASES))), flags.cases.split(','));
-const PRODUCTS = v.parse(v.array(v.picklist(['mt', 'syncthing', 'libtorrent'])), flags.products.split(','));
+const PRODUCTS = v.parse(
+  v.array(v.picklist(['mt', 'syncthing', 'syncthing-always', 'libtorrent'])),
+  flags.products.split(','),
+);
 const STORE = v.parse(v.picklist(['on', 'off', 'full']), flags.store);
 const NETWORK = NETWORKS[v.parse(v.picklist(Object.keys(NETWORKS)), flags.network)]!;
 const DESKS = numbered('desk', Number(flags.desks));
@@ -106,12 +110,15 @@ async function runWorld(product: string, names: readonly string[], isRack: boole
 
   const hosts = isRack ? ['origin', ...NODES] : [...MEMBERS, ...(STORE === 'on' ? ['server'] : [])];
   const team = product === 'mt' ? await startTeam(world, sites, isRack) : null;
-  const startRival = product === 'syncthing' ? startSyncthing : startLibtorrent;
+  const startRival = () =>
+    product === 'libtorrent'
+      ? startLibtorrent(sites, hosts, world.dir)
+      : startSyncthing(sites, hosts, world.dir, product === 'syncthing' ? 'metadata' : 'always');
   const scene: Scene = {
     sites,
     hosts,
     team,
-    prepare: team ? (from, files) => team.prepare(from, files) : await startRival(sites, hosts, world.dir),
+    prepare: team ? (from, files) => team.prepare(from, files) : await startRival(),
     measure: (delivery) =>
       team && flags.failover ? measureWithFailover(sites, team, delivery) : measure(sites, delivery),
   };

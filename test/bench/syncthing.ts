@@ -25,6 +25,8 @@ interface Place {
 interface FolderOptions {
   readonly watchDelayS?: number;
   readonly isPaused?: boolean;
+  /** The default is Syncthing's, `metadata`. */
+  readonly compression?: 'metadata' | 'always';
 }
 
 export class Syncthing {
@@ -129,12 +131,18 @@ export class Syncthing {
 function configOf(
   places: readonly Place[],
   ids: readonly string[],
-  { own, folder, watchDelayS = 1, isPaused = false }: FolderOptions & { own: number; folder: string },
+  {
+    own,
+    folder,
+    watchDelayS = 1,
+    isPaused = false,
+    compression = 'metadata',
+  }: FolderOptions & { own: number; folder: string },
 ): string {
   const addressOf = ({ site, listen, dialled }: Place) => (site && site === places[own]!.site ? listen : dialled);
   const devices = ids.map(
     (id, i) =>
-      `<device id="${id}" name="${i}" compression="metadata"><address>tcp://${addressOf(places[i]!)}</address></device>`,
+      `<device id="${id}" name="${i}" compression="${compression}"><address>tcp://${addressOf(places[i]!)}</address></device>`,
   );
   const off = [
     'globalAnnounceEnabled',

@@ -1,5 +1,8 @@
 // What one daemon reads from another: every control frame, and the stream of frames and blocks of a dialler.
+import assert from 'node:assert';
 import { randomBytes } from 'node:crypto';
+import { zstdCompressSync } from 'node:zlib';
+import { BLOCK_SIZE } from '../../codec/limits.ts';
 import {
   decodePeerFrame,
   decodePeerHello,
@@ -13,9 +16,12 @@ import {
 import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { encodeFrame } from '../../codec/wire/frames.ts';
 import { FrameReader } from '../../daemon/network/peer/connection/frame-reader.ts';
+import { tableText, zblockFrame, zstdOfZeros } from '../harness/zblocks.ts';
 import type { Random } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
 
+/** The byte after a block's destination. */
+const GUARD = 0xa5;
 const PEER_TYPES = 'refused ticket ping pong bitfield have getting want offer accept decline got cancel withdraw alive';
 const peerFrames: Target[] = PEER_TYPES.split(' ').map((type) => ({
   name: `peer ${type}`,
@@ -44,6 +50,37 @@ const peerFrames: Target[] = PEER_TYPES.split(' ').map((type) => ({
   allows: isDeclared,
 }));
 
+/** Returns a compressed frame: usually a valid one, and otherwise zeros of any size with any window. */
+function compressedFrame(random: Random): Buffer {
+  const size = 200 + random(3_000);
+  const compressed =
+    random(4) > 0
+      ? zstdCompressSync(tableText(size, random(1_000)))
+      : zstdOfZeros(size << random(12), { windowLog: 10 + random(22) });
+  return zblockFrame({ piece: random(4), offset: 0, size }, compressed);
+}
+
+/** A compressed frame that is wanted. Whatever it holds, it must not write beyond its declared size. */
+const compressedBlock: Target = {
+  name: 'peer zblock',
+  seed: compressedFrame,
+  run: (bytes) => {
+    let guarded = Buffer.alloc(1, GUARD);
+    const reader = new FrameReader({
+      payloadMax: (type) => peerPayloadMax(type, 'acceptor', true),
+      onFrame: () => {},
+      onBlock: ({ size }) => {
+        assert.ok(size <= BLOCK_SIZE);
+        guarded = Buffer.alloc(size + 1, GUARD);
+        return guarded.subarray(0, size);
+      },
+      onBlockEnd: () => assert.equal(guarded.at(-1), GUARD),
+    });
+    reader.feed(Buffer.from(bytes));
+  },
+  allows: isDeclared,
+};
+
 /** What a dialler reads: control frames and blocks, into memory that it named. */
 const frameReader: Target = {
   name: 'peer stream',
@@ -56,6 +93,7 @@ const frameReader: Target = {
       encodePeerHello({ versions: { min: 1, max: 99 } }),
       encodePeerFrame('offer', [1, false]),
       block,
+      compressedFrame(random),
       encodePeerFrame('alive', []),
       encodePeerFrame('states', [randomBytes(random(300))]),
       encodePeerFrame('outline', [1, randomBytes(random(300))]),
@@ -85,4 +123,4 @@ const frameReader: Target = {
   allows: isDeclared,
 };
 
-export const PEER_TARGETS: readonly Target[] = [...peerFrames, frameReader];
+export const PEER_TARGETS: readonly Target[] = [...peerFrames, frameReader, compressedBlock];

@@ -17,13 +17,14 @@ import {
 } from '../../codec/peer/peer-messages.ts';
 import { FrameParser } from '../../codec/wire/frames.ts';
 import { Member } from './hostile-member.ts';
+import { bombFrame } from './zblocks.ts';
 
 /**
  * What it does to whoever accepts an offer. `serve`: sends the block, altered. `stall`: keeps alive for ever and sends
  * no byte. `withdraw`: has nothing of what its bitfield says. `choke`: says that it has all, and never offers.
- * `trickle`: a byte now and then.
+ * `trickle`: a byte now and then. `bomb`: a compressed frame that expands far beyond its declared size.
  */
-export type Behaviour = 'serve' | 'stall' | 'withdraw' | 'choke' | 'trickle';
+export type Behaviour = 'serve' | 'stall' | 'withdraw' | 'choke' | 'trickle' | 'bomb';
 
 /** What it serves, and how it changes a block on its way out. */
 export interface Lie {
@@ -153,6 +154,8 @@ export class HostilePeer {
         return void socket.write(encodePeerFrame('withdraw', [piece]));
       case 'trickle':
         return this.#trickle(socket, lie, piece);
+      case 'bomb':
+        return void socket.write(bombFrame({ piece, offset: 0, size: Math.min(BLOCK_SIZE, lie.manifest.pieceSize) }));
       default:
         return;
     }

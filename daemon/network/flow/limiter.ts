@@ -85,9 +85,11 @@ export class Limiter implements ScopedLimiter {
     return false;
   }
 
-  /** Returns granted bytes that were not used. */
+  /** Returns granted bytes that were not used. Waiting requests are granted that much sooner. */
   refund(bytes: number): void {
+    if (bytes === 0) return;
     this.#bucket.refund(bytes);
+    this.#schedule();
   }
 
   close(): void {

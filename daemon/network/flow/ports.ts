@@ -92,6 +92,7 @@ export interface Downloads {
   limits(change: LimitChange): TransferLimits;
   /**
    * Returns the current content rates over all transfers in bytes per second, and the totals since the daemon started.
+   * Compressed content counts with its size on the wire.
    */
   rates(): {
     readonly upload: number;

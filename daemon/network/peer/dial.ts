@@ -323,6 +323,7 @@ class Dial {
     const wanted = { group_id: groupId, file_name: fileName, manifest_hash: manifestHash, ticket };
     const { streams } = attempt;
     const features = {
+      zstd: true,
       ...(have && { have: have() }),
       ...(streams && { link: streams.number }),
       ...(takesRuns && { runs: true }),

@@ -219,6 +219,7 @@ export class PeerListener {
         socket,
         ...peer,
         isRelayed,
+        takesZstd: hello.zstd ?? false,
         isForRanges: hello.ranges ?? false,
         rttMs: null,
         input: null,

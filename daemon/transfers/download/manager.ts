@@ -191,7 +191,7 @@ export class DownloadManager {
   /** Returns the rate of users' downloads in bytes per second; null if none is receiving. */
   #foregroundRate(): number | null {
     const moving = this.#active().filter(({ open }) => open && open.sourcesNow.peers > 0);
-    return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.meter.rate() ?? 0), 0);
+    return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.wireMeter.rate() ?? 0), 0);
   }
 
   #followProgress(): void {

@@ -14,6 +14,7 @@ const TRANSFERS = 'daemon/transfers/guards';
 const DATA_PLANE = 'daemon/data-plane-guards';
 const ADMISSION = 'daemon/network/peer/auth/admission';
 const BATCHES = 'daemon/transfers/fetch/batch/batch-guards';
+const COMPRESSED = 'daemon/network/peer/connection/compressed-frames';
 const LAST_COPIES = 'daemon/tree-downloads/last-copies';
 const PRIVACY = 'daemon/folder/service/privacy';
 const BACKUPS = 'daemon/folder/service/backups';
@@ -1029,6 +1030,27 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
 
   // Downloading.
+  {
+    name: 'zstd: a frame expands without a bound',
+    file: 'codec/peer/compressed-block.ts',
+    find: 'maxOutputLength: size,',
+    replace: '',
+    test: [COMPRESSED, 'expands beyond its declared size'],
+  },
+  {
+    name: 'zstd: a peer chooses the window',
+    file: 'codec/peer/compressed-block.ts',
+    find: 'windowLogMax]: WINDOW_LOG_MAX',
+    replace: 'windowLogMax]: 27',
+    test: [COMPRESSED, 'requests a window above 1 MiB'],
+  },
+  {
+    name: 'zstd: a short output is accepted',
+    file: 'codec/peer/compressed-block.ts',
+    find: 'content.length !== size',
+    replace: 'false',
+    test: [COMPRESSED, 'differs from its declared size'],
+  },
   {
     name: "a manifest's hash is ignored",
     file: 'daemon/transfers/fetch/locating.ts',

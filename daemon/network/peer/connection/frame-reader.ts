@@ -1,12 +1,20 @@
 // An incremental frame parser. It collects headers and small frames in a small buffer, and copies block payloads
-// straight to their destination. It keeps no reference to the bytes that it is fed, and does not interpret frames.
+// straight to their destination. A compressed payload is collected, and reaches its destination at its last byte. The
+// parser keeps no reference to the bytes that it is fed, and does not interpret frames.
 //
 //   HEAD ──block header──▶ BODY ──last byte──▶ HEAD          BODY without a destination discards the bytes
 //                 └─ no memory yet ─▶ WAIT ──place()──▶ BODY  WAIT buffers what the socket still delivers
 import assert from 'node:assert';
 import { MtError } from '../../../../codec/errors.ts';
-import { BLOCK_FRAME_HEADER_SIZE, BLOCK_HEADER_SIZE, readBlockHeader } from '../../../../codec/peer/peer-messages.ts';
-import { readFrameHeader } from '../../../../codec/wire/frames.ts';
+import { decompressContent, readZblockHeader } from '../../../../codec/peer/compressed-block.ts';
+import {
+  BLOCK_HEADER_SIZE,
+  type BlockHeader,
+  isContentFrameType,
+  readBlockHeader,
+  ZBLOCK_HEADER_SIZE,
+} from '../../../../codec/peer/peer-messages.ts';
+import { type FrameHeader, readFrameHeader } from '../../../../codec/wire/frames.ts';
 
 /**
  * The size of the header buffer. It is small because payload bytes that arrive with a header are copied twice. It still
@@ -14,16 +22,14 @@ import { readFrameHeader } from '../../../../codec/wire/frames.ts';
  */
 const HEAD_SIZE = 1024;
 
-export type BlockHeader = ReturnType<typeof readBlockHeader>;
-
 export interface FrameReaderHandlers {
   /** Returns the maximum payload of this frame type in the current state; undefined if the type is unexpected. */
   payloadMax(type: string): number | undefined;
   /** Handles any frame but a block. `payload` is only valid during the call. */
   onFrame(type: string, payload: Buffer): void;
   /**
-   * Returns the payload's destination: a buffer of exactly that size, null to discard it, or 'wait' until `place` is
-   * called.
+   * Returns the content's destination: a buffer of exactly its plain size, null to discard it, or 'wait' until `place`
+   * is called.
    */
   onBlock(header: BlockHeader): Buffer | null | 'wait';
   /** Called when a block's content is complete. @param kept it was written to the supplied buffer. */
@@ -31,6 +37,8 @@ export interface FrameReaderHandlers {
 }
 
 export class FrameReader {
+  /** The bytes that compression has saved, until the caller resets them. A block's share accrues as it arrives. */
+  savedBytes = 0;
   readonly #handlers: FrameReaderHandlers;
   /** Unparsed bytes: a header, or an incomplete control frame. */
   #head = Buffer.allocUnsafeSlow(HEAD_SIZE);
@@ -38,7 +46,11 @@ export class FrameReader {
   #block: BlockHeader | null = null;
   /** The payload's destination; null discards it. Meaningful while #block is set and #isWaiting is not. */
   #body: Buffer | null = null;
-  #bodyDone = 0;
+  /** The block's size on the wire, and how much of that has arrived. Only a compressed block is below its plain size. */
+  #wireSize = 0;
+  #wireDone = 0;
+  /** Collects a compressed block that has a destination. It is smaller than that destination. */
+  #compressed: Buffer | null = null;
   #isWaiting = false;
   /** What has arrived during a wait: a TLS read is decrypted to its end even after the socket was paused. */
   #overflow: Buffer[] = [];
@@ -60,7 +72,7 @@ export class FrameReader {
 
   /**
    * Parses the next bytes of the stream.
-   * @returns how many of them were content. During a wait, all of them count.
+   * @returns how many of them were content, as it is on the wire. During a wait, all of them count.
    * @throws MtError PROTOCOL or TOO_LARGE; the connection must then be closed.
    */
   feed(bytes: Buffer): number {
@@ -72,7 +84,7 @@ export class FrameReader {
       }
 
       const block = this.#block;
-      const room = block ? block.size - this.#bodyDone : this.#head.length - this.#headSize;
+      const room = block ? this.#wireSize - this.#wireDone : this.#head.length - this.#headSize;
       const part = rest.subarray(0, room);
       rest = rest.subarray(part.length);
       contentBytes += block ? this.#feedBody(block, part) : this.#feedHead(part);
@@ -86,11 +98,23 @@ export class FrameReader {
   }
 
   #feedBody(block: BlockHeader, bytes: Buffer): number {
-    // Node's `copy` and `set` move unaligned bytes into shared memory one by one, which is eight times slower.
-    this.#body?.fill(bytes, this.#bodyDone, this.#bodyDone + bytes.length);
-    this.#bodyDone += bytes.length;
-    if (this.#bodyDone === block.size) this.#endBlock(block);
+    // Discarded content is not decompressed, so a peer cannot spend this side's CPU on frames that nobody requested.
+    if (this.#body) {
+      if (this.#wireSize < block.size) this.#feedCompressed(this.#body, bytes);
+      else copyInto(this.#body, this.#wireDone, bytes);
+    }
+    this.#wireDone += bytes.length;
+    if (this.#wireDone === this.#wireSize) this.#endBlock(block);
     return bytes.length;
+  }
+
+  #feedCompressed(body: Buffer, bytes: Buffer): void {
+    this.#compressed ??= Buffer.allocUnsafe(this.#wireSize);
+    const done = this.#wireDone + bytes.copy(this.#compressed, this.#wireDone);
+    if (done === this.#wireSize) copyInto(body, 0, decompressContent(this.#compressed, body.length));
+
+    const savedAt = (wireBytes: number): number => Math.floor((wireBytes * body.length) / this.#wireSize) - wireBytes;
+    this.savedBytes += savedAt(done) - savedAt(this.#wireDone);
   }
 
   /** Supplies the buffer that `onBlock` deferred (null discards the payload). Parsing continues, and may wait again. */
@@ -118,6 +142,7 @@ export class FrameReader {
     const kept = this.#body !== null;
     this.#block = null;
     this.#body = null;
+    this.#compressed = null;
     this.#handlers.onBlockEnd(block, kept);
   }
 
@@ -134,10 +159,7 @@ export class FrameReader {
       if (header.payloadSize > max) {
         throw new MtError('TOO_LARGE', `frame "${header.type}": at most ${max} bytes, got ${header.payloadSize}`);
       }
-      if (header.type === 'block') {
-        if (rest.length < BLOCK_FRAME_HEADER_SIZE) return this.#keep(rest, BLOCK_FRAME_HEADER_SIZE);
-        return this.#beginBlock(rest, header.headerSize, header.payloadSize);
-      }
+      if (isContentFrameType(header.type)) return this.#beginBlock(rest, header);
       const frameSize = header.headerSize + header.payloadSize;
       if (rest.length < frameSize) return this.#keep(rest, frameSize);
       at += frameSize;
@@ -160,21 +182,34 @@ export class FrameReader {
     return 0;
   }
 
-  #beginBlock(rest: Buffer, headerSize: number, payloadSize: number): number {
-    const block = readBlockHeader(rest, headerSize, payloadSize);
+  #beginBlock(rest: Buffer, { type, headerSize, payloadSize }: FrameHeader): number {
+    const isCompressed = type === 'zblock';
+    const fieldsSize = isCompressed ? ZBLOCK_HEADER_SIZE : BLOCK_HEADER_SIZE;
+    if (rest.length < headerSize + fieldsSize) return this.#keep(rest, headerSize + fieldsSize);
+    const block = isCompressed
+      ? readZblockHeader(rest, headerSize, { payloadSize, sizeMax: this.#contentSizeMax })
+      : readBlockHeader(rest, headerSize, payloadSize);
+
     // The head buffer is reused for what follows the block, so copy the block's bytes out first.
-    const along = Buffer.from(rest.subarray(headerSize + BLOCK_HEADER_SIZE));
+    const along = Buffer.from(rest.subarray(headerSize + fieldsSize));
     this.#keep(rest.subarray(0, 0), 0);
     this.#block = block;
-    this.#bodyDone = 0;
+    this.#wireSize = payloadSize - fieldsSize;
+    this.#wireDone = 0;
+
     const place = this.#handlers.onBlock(block);
-    if (place === 'wait') {
-      this.#isWaiting = true;
-      if (along.length > 0) this.#overflow.push(along);
-    } else {
-      this.#body = place;
-      this.feed(along);
-    }
-    return along.length;
+    if (place === 'wait') this.#isWaiting = true;
+    else this.#body = place;
+    return this.feed(along);
   }
+
+  /** The most content of a plain block frame, which also limits a compressed one. */
+  get #contentSizeMax(): number {
+    return (this.#handlers.payloadMax('block') ?? 0) - BLOCK_HEADER_SIZE;
+  }
+}
+
+/** Copies bytes. Node's `copy` and `set` move unaligned bytes into shared memory one by one, which is much slower. */
+function copyInto(target: Buffer, at: number, bytes: Buffer): void {
+  target.fill(bytes, at, at + bytes.length);
 }

@@ -4,12 +4,13 @@ import type { TLSSocket } from 'node:tls';
 import { isLoopback } from '../../../../codec/auth/tracker-info.ts';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { plainHost } from '../../../../codec/ids.ts';
-import { RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
+import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
 import {
-  BLOCK_HEADER_SIZE,
+  type BlockHeader,
   CLOCK_PING_MIN,
   decodePeerFrame,
   encodePeerFrame,
+  isContentFrameType,
   isPeerFrameType,
   type PeerFrameType,
   peerPayloadMax,
@@ -20,7 +21,6 @@ import { isOnLocalNetwork, isPublicIPv4 } from '../../../../codec/system/network
 import type { PongListener } from '../../../../codec/wire/rpc-pings.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
-import type { BlockHeader } from './frame-reader.ts';
 import { type ExtensionFrame, notificationFrame, toMessage } from './peer-messages.ts';
 import type { PauseReason, SocketReader } from './socket-reader.ts';
 import { SocketWriter } from './socket-writer.ts';
@@ -57,6 +57,12 @@ export const UNSENT_BLOCKS_MAX = 2;
 /** How long a closing connection stays open to deliver its error. */
 const LINGER_MS = 1_000;
 
+/** An amount of content. Progress counts `bytes`, its plain size. Rate limits count `wireBytes`, after compression. */
+export interface ContentCount {
+  readonly bytes: number;
+  readonly wireBytes: number;
+}
+
 /** The connection's callbacks. Content events occur on download connections only. */
 export interface ConnectionOwner {
   onMessage?(connection: PeerConnection, message: PieceMessage): void;
@@ -72,7 +78,7 @@ export interface ConnectionOwner {
   /** Called when the peer has moved the connection to the content of `sendSwitch`. */
   onSwitched?(): void;
   /** Called when content arrives: possibly part of a block, or the sum of several reads. */
-  onContent?(connection: PeerConnection, bytes: number): void;
+  onContent?(connection: PeerConnection, count: ContentCount): void;
   /** Under a rate limit, every read is reported. */
   readonly isContentLimited?: boolean;
   onRtt?(connection: PeerConnection, rttMs: number): void;
@@ -97,6 +103,8 @@ export interface PeerConnectionOptions {
   readonly isRelayed?: boolean;
   /** The dialler's hello has `runs`. */
   readonly takesRuns?: boolean;
+  /** The dialler's hello has `zstd`. */
+  readonly takesZstd?: boolean;
   /** The dialler's hello has `ranges`. */
   readonly isForRanges?: boolean;
   /** From the peer's welcome: its optional protocol features, and the file's attributes. */
@@ -113,6 +121,7 @@ export class PeerConnection {
   readonly isLoopback: boolean;
   readonly isPublic: boolean;
   readonly takesRuns: boolean;
+  readonly takesZstd: boolean;
   /** A requested range may be sent in one frame if it begins its piece. Delta downloads expect blocks. */
   readonly takesWholeRanges: boolean;
   readonly welcome: WelcomeFields;
@@ -133,6 +142,8 @@ export class PeerConnection {
   onSwitch: ((request: SwitchRequest) => void) | null = null;
   /** For an upload connection: the expiry (Unix ms) and group epoch of the dialler's ticket. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
+  /** The peer has this socket's own address, as the gateway and the store of one server do. */
+  readonly #isSameAddress: boolean;
   readonly #sockets: TLSSocket[];
   readonly #main: SocketWriter;
   readonly #stripedWriter: StripedWriter;
@@ -159,7 +170,9 @@ export class PeerConnection {
     const host = plainHost(options.socket.remoteAddress ?? '');
     this.isLoopback = !this.isRelayed && isLoopback(host);
     this.isPublic = isPublicIPv4(host);
+    this.#isSameAddress = !this.isRelayed && host === plainHost(options.socket.localAddress ?? '');
     this.takesRuns = options.takesRuns ?? false;
+    this.takesZstd = options.takesZstd ?? false;
     this.takesWholeRanges = this.takesRuns && options.isForRanges === true;
     this.welcome = options.welcome ?? {};
     this.#sockets = [options.socket];
@@ -175,10 +188,16 @@ export class PeerConnection {
     return this.#over === null;
   }
 
+  /** The peer is on this computer or its local network. */
+  get isLocal(): boolean {
+    return this.isNear || this.isLoopback || this.#isSameAddress;
+  }
+
   /** Returns the largest payload of this type that the peer may send. */
   payloadMax(type: string): number | undefined {
-    if (type === 'block' && this.takesRuns && this.role === 'download') return BLOCK_HEADER_SIZE + RUN_PIECE_SIZE_MAX;
-    return peerPayloadMax(type, this.role === 'upload' ? 'dialler' : 'acceptor', true);
+    const max = peerPayloadMax(type, this.role === 'upload' ? 'dialler' : 'acceptor', true);
+    const mayHoldPiece = max !== undefined && this.takesRuns && isContentFrameType(type);
+    return mayHoldPiece ? max - BLOCK_SIZE + RUN_PIECE_SIZE_MAX : max;
   }
 
   /** Records that bytes arrived. */

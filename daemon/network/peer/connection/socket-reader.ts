@@ -41,7 +41,7 @@ export class SocketReader {
   #socket: Socket | null = null;
   /** Why the socket is paused; empty while it reads. */
   readonly #pauses = new Set<PauseReason>();
-  /** Bytes not yet reported to the connection's owner. */
+  /** Content on the wire that is not yet reported to the connection's owner. */
   #unreportedBytes = 0;
   /** A block has ended since the last report. */
   #hasBlockEnded = false;
@@ -119,6 +119,8 @@ export class SocketReader {
   place(body: Buffer | null): void {
     try {
       this.#reader.place(body);
+      // No further read may come to report what the waiting bytes have expanded to.
+      this.#reportLater();
       if (!this.#reader.isWaiting) this.resume('memory');
     } catch (error) {
       this.#fail(error);
@@ -139,14 +141,18 @@ export class SocketReader {
     const reader = this.#reader;
     this.#unreportedBytes += reader.feed(bytes);
     if (reader.block === null || this.#hasBlockEnded || this.#isLimited) this.#report();
-    else this.#timer ??= setTimeout(() => this.#onTimer(), CONTENT_REPORT_MS);
+    else this.#reportLater();
     if (reader.isWaiting && this.connection?.isOpen) this.pause('memory');
     return !this.isPaused;
   }
 
+  #reportLater(): void {
+    this.#timer ??= setTimeout(() => this.#onTimer(), CONTENT_REPORT_MS);
+  }
+
   #onTimer(): void {
     this.#timer = null;
-    if (this.#unreportedBytes > 0) this.#report();
+    if (this.#unreportedBytes + this.#reader.savedBytes > 0) this.#report();
   }
 
   #report(): void {
@@ -154,12 +160,14 @@ export class SocketReader {
     this.#hasBlockEnded = false;
     if (!connection?.isOpen) return;
     connection.recordActivity();
-    const bytes = this.#unreportedBytes;
+    const wireBytes = this.#unreportedBytes;
+    const bytes = wireBytes + this.#reader.savedBytes;
     if (bytes === 0) return;
     this.#unreportedBytes = 0;
+    this.#reader.savedBytes = 0;
     this.#isLimited = connection.owner?.isContentLimited === true;
     connection.receivedBytes += bytes;
-    connection.owner?.onContent?.(connection, bytes);
+    connection.owner?.onContent?.(connection, { bytes, wireBytes });
   }
 
   /** Closes the connection for a peer's error. Rethrows our own error, which crashes the process. */

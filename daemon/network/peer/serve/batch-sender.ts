@@ -5,15 +5,14 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
-import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../../codec/peer/peer-messages.ts';
+import { BLOCK_FRAME_HEADER_SIZE, type BlockHeader } from '../../../../codec/peer/peer-messages.ts';
 import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
 import { PROGRESS_REPORT_MS } from '../../flow/incoming.ts';
-import type { BlockHeader } from '../connection/frame-reader.ts';
 import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import type { BatchReader } from './batch-reader.ts';
 
-type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter' | 'incoming'>;
+type SendResources = Pick<SwarmResources, 'buffers' | 'encoder' | 'upLimiter' | 'upMeter' | 'incoming'>;
 
 export class BatchSender {
   readonly #connection: PeerConnection;
@@ -95,7 +94,7 @@ export class BatchSender {
   async #send(): Promise<void> {
     if (this.#isSending) return;
     this.#isSending = true;
-    const { buffers, upLimiter } = this.#resources;
+    const { buffers, encoder, upLimiter } = this.#resources;
     const { userId } = this.#connection;
 
     while (this.#nextBatch()) {
@@ -107,7 +106,8 @@ export class BatchSender {
       }
 
       const { number, reader } = next;
-      const end = BLOCK_FRAME_HEADER_SIZE + upLimiter.forUrgent(this.#connection).releaseSize(BLOCK_SIZE);
+      const limiter = upLimiter.forUrgent(this.#connection);
+      const end = BLOCK_FRAME_HEADER_SIZE + encoder.contentSizeFor(this.#connection, limiter, BLOCK_SIZE);
       let size: number;
       try {
         size = reader.fill(into.subarray(BLOCK_FRAME_HEADER_SIZE, end));
@@ -136,16 +136,16 @@ export class BatchSender {
    * @param buffer from the pool, with the content after the frame header. It returns to the pool.
    */
   async #sendBlock(buffer: Buffer, block: BlockHeader): Promise<void> {
-    const { buffers, upLimiter, upMeter } = this.#resources;
+    const { buffers, encoder, upLimiter, upMeter } = this.#resources;
     const connection = this.#connection;
+    const { frame, wireBytes } = encoder.encode(connection, buffer, block);
     await new Promise<void>((resolve) => {
-      if (upLimiter.forUrgent(connection).take(block.size, connection.userId, resolve, { isUrgent: true })) resolve();
+      if (upLimiter.forUrgent(connection).take(wireBytes, connection.userId, resolve, { isUrgent: true })) resolve();
     });
-    upLimiter.noteSent(connection, block.size, { isUrgent: true });
-    writeBlockFrameHeader(buffer, block);
-    upMeter.add(block.size);
+    upLimiter.noteSent(connection, wireBytes, { isUrgent: true });
+    upMeter.add(wireBytes);
     await new Promise<void>((resolve) => {
-      connection.sendContent(buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + block.size), () => {
+      connection.sendContent(frame, () => {
         buffers.release(buffer, connection.userId);
         resolve();
       });

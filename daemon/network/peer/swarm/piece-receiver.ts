@@ -5,13 +5,13 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX, RUN_PIECES_MAX } from '../../../../codec/limits.ts';
+import type { BlockHeader } from '../../../../codec/peer/peer-messages.ts';
 import type { BlockClaim, TransferEvent } from '../../../pieces/types.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { PieceJobResult } from '../../../storage/disk/piece-jobs.ts';
 import { SLOT_SIZE_MAX, type Slot } from '../../../storage/disk/slots.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { SourceTally } from '../../flow/source-tally.ts';
-import type { BlockHeader } from '../connection/frame-reader.ts';
 import type { PeerConnection } from '../connection/peer-connection.ts';
 import type { SocketReader } from '../connection/socket-reader.ts';
 import { PieceSenders } from './piece-senders.ts';

@@ -9,6 +9,7 @@ import { IncomingContents } from '../../flow/incoming.ts';
 import { Limiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
 import { UploadLimiter } from '../../flow/upload-limiter.ts';
+import { BlockEncoder } from '../connection/block-encoder.ts';
 
 /** The buffers, disk threads, rate limiters and meters that all of a daemon's transfers share. No limit is set. */
 export class SwarmResources {
@@ -20,10 +21,12 @@ export class SwarmResources {
   readonly buffers = new BufferPool();
   /** For frames that hold a whole piece. */
   readonly pieceBuffers = new BufferPool(PIECE_BUFFERS);
+  readonly encoder = new BlockEncoder();
   readonly upLimiter = new UploadLimiter();
   readonly downLimiter = new Limiter();
   /** For background downloads. */
   readonly backgroundLimiter = new BackgroundLimiter(this.downLimiter);
+  /** All content, as it is on the wire. */
   readonly upMeter = new RateMeter();
   readonly downMeter = new RateMeter();
   readonly userFiles: UserFileCounts = new Map();

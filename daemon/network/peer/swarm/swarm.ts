@@ -3,6 +3,7 @@
 
 import { LRUCache } from 'lru-cache';
 import type { MtError } from '../../../../codec/errors.ts';
+import type { BlockHeader } from '../../../../codec/peer/peer-messages.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import { Transfer } from '../../../pieces/transfer.ts';
@@ -13,8 +14,7 @@ import type { ScopedLimiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
 import type { SourceTally } from '../../flow/source-tally.ts';
 import { DownloadBudget } from '../connection/download-budget.ts';
-import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { ConnectionOwner, PeerConnection } from '../connection/peer-connection.ts';
+import type { ConnectionOwner, ContentCount, PeerConnection } from '../connection/peer-connection.ts';
 import type { ExtensionFrame } from '../connection/peer-messages.ts';
 import type { SocketReader } from '../connection/socket-reader.ts';
 import { DeltaServer } from './delta-server.ts';
@@ -81,7 +81,9 @@ export type SwarmOptions = CommonOptions &
 
 export class Swarm implements ConnectionOwner {
   readonly file: ServedFile;
+  /** The received content: at its plain size, and as it was on the wire. */
   readonly meter = new RateMeter();
+  readonly wireMeter = new RateMeter();
   readonly #options: SwarmOptions;
   readonly #transfer: Transfer;
   readonly pieceReceiver: PieceReceiver | null; // null unless this is a download
@@ -95,6 +97,7 @@ export class Swarm implements ConnectionOwner {
   readonly #events: TransferEvent[] = [];
   readonly #uploadedNear = new RateMeter();
   readonly #uploadedFar = new RateMeter();
+  readonly #uploadedFarOnWire = new RateMeter();
   readonly #loopMeter = new LoopMeter();
   readonly #budget: DownloadBudget;
   #rateReportedAtMs = 0;
@@ -125,9 +128,10 @@ export class Swarm implements ConnectionOwner {
     this.#uploads = new UploadRunner({
       ...options,
       report,
-      onContent: (bytes, { isNear }) => {
+      onContent: ({ isNear }, { bytes, wireBytes }) => {
         (isNear ? this.#uploadedNear : this.#uploadedFar).add(bytes);
-        options.upMeter.add(bytes);
+        if (!isNear) this.#uploadedFarOnWire.add(wireBytes);
+        options.upMeter.add(wireBytes);
       },
     });
 
@@ -264,15 +268,16 @@ export class Swarm implements ConnectionOwner {
     return this.#options.downLimiter.rate > 0;
   }
 
-  onContent(connection: PeerConnection, bytes: number): void {
+  onContent(connection: PeerConnection, { bytes, wireBytes }: ContentCount): void {
     const neighbour = this.#of(connection);
     if (!neighbour) return;
     const nowMs = performance.now();
     neighbour.contentAtMs = nowMs;
     neighbour.unreportedBytes += bytes;
     this.meter.add(bytes, nowMs);
-    this.#options.downMeter.add(bytes, nowMs);
-    this.#budget.charge(connection, bytes);
+    this.wireMeter.add(wireBytes, nowMs);
+    this.#options.downMeter.add(wireBytes, nowMs);
+    this.#budget.charge(connection, wireBytes);
     if (nowMs - neighbour.aliveReportedAtMs < ALIVE_REPORT_MS) return;
     neighbour.aliveReportedAtMs = nowMs;
     this.#options.tally?.noteReceived(neighbour.userId, neighbour.unreportedBytes);
@@ -366,7 +371,10 @@ export class Swarm implements ConnectionOwner {
     this.#rateReportedAtMs = nowMs;
     for (const isNear of [false, true]) {
       const limit = this.#options.upLimiter.for({ isNear }).rate;
-      const bytesPerS = limit || (isNear ? this.#uploadedNear : this.#uploadedFar).rate(nowMs);
+      const measured = (isNear ? this.#uploadedNear : this.#uploadedFar).rate(nowMs);
+      // The policy counts plain bytes, of which more fit into a limit if they are compressed.
+      const onWire = isNear ? measured : this.#uploadedFarOnWire.rate(nowMs);
+      const bytesPerS = limit > 0 ? limit * (onWire > 0 ? measured / onWire : 1) : measured;
       this.#events.push({ type: 'upload-rate', bytesPerS, isLimit: limit > 0, isNear });
     }
   }

@@ -4,13 +4,12 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
-import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../../codec/peer/peer-messages.ts';
+import { BLOCK_FRAME_HEADER_SIZE, type BlockHeader } from '../../../../codec/peer/peer-messages.ts';
 import type { NeighbourId, TransferEvent, UploadJob } from '../../../pieces/types.ts';
 import type { ServedFile } from '../../../storage/disk/piece-file.ts';
 import type { BufferPool } from '../../flow/buffer-pool.ts';
 import type { Limiter } from '../../flow/limiter.ts';
-import type { BlockHeader } from '../connection/frame-reader.ts';
-import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
+import { type ContentCount, type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
 import type { PieceRanges } from '../connection/peer-messages.ts';
 import { DELTA_REQUESTS_MAX } from './delta-server.ts';
 import type { SwarmResources } from './resources.ts';
@@ -56,10 +55,11 @@ interface Frame extends BlockHeader {
   readonly pool: BufferPool;
 }
 
-export interface UploadRunnerOptions extends Pick<SwarmResources, 'upLimiter' | 'buffers' | 'pieceBuffers'> {
+export interface UploadRunnerOptions
+  extends Pick<SwarmResources, 'upLimiter' | 'encoder' | 'buffers' | 'pieceBuffers'> {
   readonly file: ServedFile;
   readonly report: (event: TransferEvent) => void;
-  readonly onContent: (bytes: number, connection: PeerConnection) => void;
+  readonly onContent: (connection: PeerConnection, count: ContentCount) => void;
 }
 
 export class UploadRunner {
@@ -170,12 +170,16 @@ export class UploadRunner {
 
   /** Takes the job's next bytes, with tokens and a buffer for them. @returns null if it has to wait, as `#sendNext`. */
   #cutFrame(lane: Lane, job: Job): Frame | null {
-    const { buffers, pieceBuffers } = this.#options;
+    const { buffers, pieceBuffers, encoder } = this.#options;
     const { userId } = lane.connection;
     const range = job.ranges[0]!;
     const { piece, offset } = range;
     // The limit may have changed since tokens were granted.
-    const sizeMax = this.#limiterOf(lane, job).releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
+    const sizeMax = encoder.contentSizeFor(
+      lane.connection,
+      this.#limiterOf(lane, job),
+      lane.granted || RUN_PIECE_SIZE_MAX,
+    );
     const takesPiece = job.order ? job.order.count !== undefined : lane.connection.takesWholeRanges;
     const isPiece = takesPiece && offset === 0 && range.end > BLOCK_SIZE && range.end <= sizeMax;
     const blockSize = Math.min(sizeMax, endOfBlock(range) - offset);
@@ -221,16 +225,20 @@ export class UploadRunner {
     const { connection } = lane;
     const { buffer, pool, piece, offset, size } = frame;
     if (!connection.isOpen) return pool.release(buffer, connection.userId);
-    writeBlockFrameHeader(buffer, frame);
-    this.#options.upLimiter.noteSent(connection, size, { isUrgent: this.#isUrgent(lane, job) });
-    lane.sentBytes += size;
-    this.#options.onContent(size, connection);
+
+    const { encoder, upLimiter, onContent } = this.#options;
+    const { frame: bytes, wireBytes } = encoder.encode(connection, buffer, frame);
+    // The tokens were taken for the plain size.
+    this.#limiterOf(lane, job).refund(size - wireBytes);
+    upLimiter.noteSent(connection, wireBytes, { isUrgent: this.#isUrgent(lane, job) });
+    lane.sentBytes += wireBytes;
+    onContent(connection, { bytes: size, wireBytes });
+
     const onTaken = (): void => {
       pool.release(buffer, connection.userId);
       this.#unblock(lane);
       this.#pump(lane);
     };
-    const bytes = buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + size);
     connection.sendContent(bytes, onTaken, job.pieces.has(piece) ? piece : null, offset % BLOCK_SIZE > 0);
   }
 

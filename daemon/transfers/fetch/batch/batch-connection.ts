@@ -3,12 +3,16 @@
 
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_COUNT_MAX } from '../../../../codec/limits.ts';
+import type { BlockHeader } from '../../../../codec/peer/peer-messages.ts';
 import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
 import type { PeerInfo } from '../../../../codec/tracker/reach.ts';
 import type { VersionRef } from '../../../network/flow/ports.ts';
 import { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
-import type { BlockHeader } from '../../../network/peer/connection/frame-reader.ts';
-import type { ConnectionOwner, PeerConnection } from '../../../network/peer/connection/peer-connection.ts';
+import type {
+  ConnectionOwner,
+  ContentCount,
+  PeerConnection,
+} from '../../../network/peer/connection/peer-connection.ts';
 import { type DialOptions, dial } from '../../../network/peer/dial.ts';
 import type { FetchContext } from '../context.ts';
 import type { RecordParser } from './record-parser.ts';
@@ -199,11 +203,11 @@ export class BatchConnection implements ConnectionOwner {
     return this.#context.resources.backgroundLimiter.rate > 0;
   }
 
-  onContent(connection: PeerConnection, bytes: number): void {
+  onContent(connection: PeerConnection, { bytes, wireBytes }: ContentCount): void {
     this.#reading?.onReceived(bytes);
     if (this.#reading) this.stalledMs = Math.max(0, this.stalledMs - bytes / BYTES_PER_MS_MIN);
-    this.#context.resources.downMeter.add(bytes);
-    this.#budget.charge(connection, bytes);
+    this.#context.resources.downMeter.add(wireBytes);
+    this.#budget.charge(connection, wireBytes);
   }
 
   onComing(number: number, bytes: number): void {

@@ -1,8 +1,12 @@
 import type { Manifest } from '../../../../codec/content/manifest.ts';
 import { MtError } from '../../../../codec/errors.ts';
+import type { BlockHeader } from '../../../../codec/peer/peer-messages.ts';
 import type { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
-import type { BlockHeader } from '../../../network/peer/connection/frame-reader.ts';
-import type { ConnectionOwner, PeerConnection } from '../../../network/peer/connection/peer-connection.ts';
+import type {
+  ConnectionOwner,
+  ContentCount,
+  PeerConnection,
+} from '../../../network/peer/connection/peer-connection.ts';
 import type { ExtensionFrame, PieceRanges } from '../../../network/peer/connection/peer-messages.ts';
 import type { PeerTable } from '../../../network/peer/peer-table.ts';
 import { DELTA_REQUESTS_MAX } from '../../../network/peer/swarm/delta-server.ts';
@@ -70,8 +74,8 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
   /** Oldest first. */
   readonly #pending: Pending<R>[] = [];
   #have: Bitfield | null = null;
-  /** The content received so far: on the wire, and in whole frames. */
-  #wireBytes = 0;
+  /** The content received so far: as reported while it arrives, and in whole frames. */
+  #contentBytes = 0;
   #framedBytes = 0;
   #uncreditedBytes = 0;
   #reportedBytes = 0;
@@ -204,16 +208,16 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
     return this.#deps.resources.downLimiter.rate > 0;
   }
 
-  onContent(connection: PeerConnection, bytes: number): void {
+  onContent(connection: PeerConnection, { bytes, wireBytes }: ContentCount): void {
     const nowMs = performance.now();
-    this.#wireBytes += bytes;
+    this.#contentBytes += bytes;
     this.#uncreditedBytes += bytes;
     if (this.#uncreditedBytes >= PROGRESS_BYTES_MIN) {
       this.#uncreditedBytes = 0;
       this.progressAtMs = nowMs;
     }
-    this.#deps.resources.downMeter.add(bytes, nowMs);
-    this.#deps.budget.charge(connection, bytes);
+    this.#deps.resources.downMeter.add(wireBytes, nowMs);
+    this.#deps.budget.charge(connection, wireBytes);
   }
 
   /** Counts it as progress that the content is arriving at the seeder, from its bucket. */
@@ -238,7 +242,7 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
 
   /** A frame's last bytes are reported only after its end. */
   get #receivedBytes(): number {
-    return Math.max(this.#wireBytes, this.#framedBytes);
+    return Math.max(this.#contentBytes, this.#framedBytes);
   }
 
   /** The request to which the next block belongs. */

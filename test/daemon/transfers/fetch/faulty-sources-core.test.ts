@@ -10,6 +10,7 @@ addCases(test, [
   { way: 'reader', fault: 'frozen', role: 'holder' },
   { way: 'swarm', fault: 'vanishing', role: 'preferred source' },
   { way: 'batch', fault: 'lying', role: 'preferred source' },
+  { way: 'swarm', fault: 'zstd-bombing', role: 'holder' },
   { way: 'batch', fault: 'slow', role: 'holder' },
 ]);
 

@@ -17,15 +17,18 @@ import { freePorts } from '../../../harness/free-ports.ts';
 import { Relay } from '../../../harness/relay.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
+import { bombFrame } from '../../../harness/zblocks.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 export const WAYS = ['swarm', 'batch', 'delta', 'reader'] as const;
-export const FAULTS = ['slow', 'trickling', 'frozen', 'lying', 'vanishing'] as const;
+export const FAULTS = ['slow', 'trickling', 'frozen', 'lying', 'vanishing', 'zstd-bombing'] as const;
 export const ROLES = ['holder', 'preferred source'] as const;
+
+export type Way = (typeof WAYS)[number];
 
 interface Case {
   readonly role: (typeof ROLES)[number];
-  readonly way: (typeof WAYS)[number];
+  readonly way: Way;
   readonly fault: (typeof FAULTS)[number];
 }
 
@@ -70,6 +73,7 @@ async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
     if (fault === 'slow') faulty.plane.limits({ up: SLOW_BYTES_PER_S, down: null });
     if (fault === 'trickling') faulty.plane.limits({ up: TRICKLE_BYTES_PER_S, down: null });
     if (fault === 'frozen' || fault === 'vanishing') faultyWire.stallsAt = FREEZES_AT_BYTES;
+    if (fault === 'zstd-bombing') sendBombs(faulty);
     if (role === 'preferred source') prefer(receiver, faulty);
     goodWire.stallsAt = 0;
 
@@ -119,8 +123,16 @@ function prefer({ fetching }: TestDaemon, { user, address, identity: { fingerpri
   fetching.dialler.peers.noteSpeed(fingerprint, { bytes: NEW_BYTES, ms: 10 });
 }
 
+/** Makes a daemon send, in place of each block, a frame that expands far beyond the block's size. */
+function sendBombs({ fetching }: TestDaemon): void {
+  fetching.resources.encoder.encode = (_receiver, _buffer, block) => {
+    const frame = bombFrame(block);
+    return { frame, wireBytes: frame.length };
+  };
+}
+
 /** Puts a relay in front of a daemon's port. */
-async function behindWire(daemon: TestDaemon): Promise<Relay> {
+export async function behindWire(daemon: TestDaemon): Promise<Relay> {
   const [port] = await freePorts(1);
   const real = daemon.address;
   daemon.address = { host: '127.0.0.1', port: port! };
@@ -140,7 +152,7 @@ export async function fetchStaged(receiver: TestDaemon, item: WantedContent): Pr
 }
 
 /** Returns the contents to fetch. For a delta, it gives the receiver an earlier version. */
-function prepare(way: Case['way'], receiver: TestDaemon): { contents: Buffer[]; basis: string | null } {
+function prepare(way: Way, receiver: TestDaemon): { contents: Buffer[]; basis: string | null } {
   const count = way === 'batch' ? BATCH_FILES : 1;
   const contents = Array.from({ length: count }, () => randomBytes(NEW_BYTES / count));
   if (way !== 'delta') return { contents, basis: null };
@@ -148,7 +160,8 @@ function prepare(way: Case['way'], receiver: TestDaemon): { contents: Buffer[]; 
   return { contents: [Buffer.concat([...contents, old])], basis: receiver.sync('f0', old).hash };
 }
 
-async function fetchBy(way: Case['way'], receiver: TestDaemon, items: readonly WantedContent[]): Promise<Buffer> {
+/** Fetches contents in one way, and returns them concatenated. */
+export async function fetchBy(way: Way, receiver: TestDaemon, items: readonly WantedContent[]): Promise<Buffer> {
   if (way === 'reader') return await read(receiver, items[0]!);
   if (way !== 'batch') return await fetchStaged(receiver, items[0]!);
   const { got, errors } = await receiver.batch(items, AbortSignal.timeout(DEADLINE_MS));

@@ -10,6 +10,7 @@ import { BLOCK_FRAME_HEADER_SIZE } from '../../../../../codec/peer/peer-messages
 import { identityOf } from '../../../../../daemon/base/system/file-identity.ts';
 import { BufferPool, PIECE_BUFFERS } from '../../../../../daemon/network/flow/buffer-pool.ts';
 import { UploadLimiter } from '../../../../../daemon/network/flow/upload-limiter.ts';
+import { BlockEncoder } from '../../../../../daemon/network/peer/connection/block-encoder.ts';
 import type { PeerConnection } from '../../../../../daemon/network/peer/connection/peer-connection.ts';
 import { UploadRunner } from '../../../../../daemon/network/peer/swarm/upload-runner.ts';
 import { PieceFile } from '../../../../../daemon/storage/disk/piece-file.ts';
@@ -54,6 +55,7 @@ async function open() {
   const runner = new UploadRunner({
     file,
     upLimiter: limiter,
+    encoder: new BlockEncoder(),
     pieceBuffers,
     buffers: new BufferPool(),
     onContent: () => {},
