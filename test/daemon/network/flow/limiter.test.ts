@@ -150,4 +150,21 @@ test('only near connections are exempt, and only on request, also in the backgro
   line.close();
 });
 
+test(
+  'a refund lets a waiting request pass that much sooner',
+  withClock((elapse) => {
+    const limiter = new Limiter(100_000);
+    let isGranted = false;
+    elapse(100);
+    assert.ok(limiter.take(110_000, 'a', () => {}));
+    limiter.take(1_000, 'b', () => {
+      isGranted = true;
+    });
+    limiter.refund(90_000);
+    elapse(150);
+    assert.ok(isGranted);
+    limiter.close();
+  }),
+);
+
 test.run();

@@ -1,18 +1,22 @@
-// Compression between real data planes, in each way to fetch. A relay in front of the seeder counts the bytes on the wire.
+// Compression between real data planes, in each way to fetch. A relay before the seeder counts the wire's bytes.
 import { randomBytes } from 'node:crypto';
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { makeDaemonIdentity } from '../../../../codec/auth/identity.ts';
 import { Limiter } from '../../../../daemon/network/flow/limiter.ts';
 import { SourceTally } from '../../../../daemon/network/flow/source-tally.ts';
 import { PeerConnection } from '../../../../daemon/network/peer/connection/peer-connection.ts';
+import { Leecher } from '../../../harness/hostile-leecher.ts';
 import { safety } from '../../../harness/safety.ts';
+import { until } from '../../../harness/until.ts';
 import { tableText } from '../../../harness/zblocks.ts';
-import { DataPlaneWorld } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP } from '../../data-plane-world.ts';
 import { behindWire, fetchBy, WAYS, type Way } from '../../transfers/fetch/faulty-sources.ts';
 
 const NEW_BYTES = 600_000;
 const BATCH_FILES = 20;
+const PIECE_BYTES = 65_536;
 
 /** Sends text under rate limits that never delay it, and returns what each side has counted. */
 async function transfer(way: Way, { isLocal }: { isLocal: boolean }) {
@@ -74,6 +78,26 @@ for (const way of WAYS) {
 
 test('a peer on the same computer gets plain blocks', async () => {
   assert.is((await transfer('swarm', { isLocal: true })).uploadedBytes, NEW_BYTES);
+});
+
+test('a distant peer whose hello does not offer zstd, as that of 0.12.0, gets plain blocks', async () => {
+  const world = new DataPlaneWorld();
+  const seeder = await world.daemon('seeder');
+  const identity = await makeDaemonIdentity(Date.now());
+  mock.getter(PeerConnection.prototype, 'isLocal', () => false);
+  seeder.share('table', tableText(PIECE_BYTES), PIECE_BYTES);
+  const file = { group_id: GROUP, file_name: 'table', manifest_hash: world.files.get('table')!.hash };
+  const ticket = world.ticket('table', { user: 'old', fingerprint: identity.fingerprint });
+  const leecher = new Leecher({ to: seeder.address, identity, hello: { ...file, ticket }, pieceSize: PIECE_BYTES });
+  try {
+    await until('the piece is sent', () => seeder.plane.rates().bytesUploaded > 0);
+    assert.is(seeder.plane.rates().bytesUploaded, PIECE_BYTES);
+    await until('it has arrived in a block frame', () => leecher.contentBytes === PIECE_BYTES);
+  } finally {
+    mock.restoreAll();
+    leecher.close();
+    await world.close();
+  }
 });
 
 test.run();
