@@ -46,7 +46,7 @@ export class FrameReader {
   #block: BlockHeader | null = null;
   /** The payload's destination; null discards it. Meaningful while #block is set and #isWaiting is not. */
   #body: Buffer | null = null;
-  /** The block's size on the wire, and how much of that has arrived. Only a compressed block is below its plain size. */
+  /** The block's size on the wire, and how much has arrived. Only a compressed block is below its plain size. */
   #wireSize = 0;
   #wireDone = 0;
   /** Collects a compressed block that has a destination. It is smaller than that destination. */

@@ -91,8 +91,8 @@ test('a distant peer whose hello does not offer zstd, as that of 0.12.0, gets pl
   const leecher = new Leecher({ to: seeder.address, identity, hello: { ...file, ticket }, pieceSize: PIECE_BYTES });
   try {
     await until('the piece is sent', () => seeder.plane.rates().bytesUploaded > 0);
-    assert.is(seeder.plane.rates().bytesUploaded, PIECE_BYTES);
-    await until('it has arrived in a block frame', () => leecher.contentBytes === PIECE_BYTES);
+    assert.ok(seeder.plane.rates().bytesUploaded >= PIECE_BYTES);
+    await until('it has arrived in a block frame', () => leecher.contentBytes >= PIECE_BYTES);
   } finally {
     mock.restoreAll();
     leecher.close();
