@@ -9,6 +9,7 @@ import type {
   TreeNode,
   TreePage,
 } from '../../codec/content/file-tree.ts';
+import type { BatchReader } from '../../codec/http/zip-prefetch.ts';
 import { ControlClient } from '../client/control-client.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { connectForBytes } from './bytes-connection.ts';
@@ -35,6 +36,11 @@ export class RemoteTree implements FileTree {
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
     return this.#daemon.rpc('list_path', { ...this.#at, ...this.#details, path, cursor }, { signal, unbounded: true });
   }
+
+  readonly readBatch: BatchReader = async (contents, signal) => {
+    const params = { group_id: this.#at.group_id, files: [...contents] };
+    return (await this.#daemon.rpc('read_small_files', params, { signal, unbounded: true })).contents;
+  };
 
   /**
    * Streams a range of a file to `sink`. A blocked sink also delays the daemon's error, which is queued behind the

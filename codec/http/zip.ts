@@ -22,6 +22,7 @@ import { pagesOf } from '../pages.ts';
 import { maskBidi } from '../text/bidi.ts';
 import { timeSliced } from '../time-slices.ts';
 import type { Servable } from './send-file.ts';
+import { type BatchReader, prefetch } from './zip-prefetch.ts';
 import {
   BLOCK_BYTES_MAX,
   blockHeader,
@@ -57,8 +58,8 @@ export interface ZipSource {
   readonly isPartial?: boolean | undefined;
   /** Replaces `tree.list` for an exact copy, which stores symlinks as such and changes no name below the top. */
   readonly listExactly?: ExactListing | undefined;
-  /** Fetches several small files in one batch. @returns their verified bytes. Omitted files are read from the tree. */
-  readonly prefetch?: (files: readonly FileNode[], signal: AbortSignal) => Promise<ReadonlyMap<FileNode, Uint8Array>>;
+  /** Without it, each small file outside a bundle is read from the tree by itself. */
+  readonly readBatch?: BatchReader;
 }
 
 /** The files and bundles that are left out, because no holder was online when the archive was measured. */
@@ -121,10 +122,10 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
     const crcs = new Uint32Array(total.count);
     let index = 0;
     for await (const run of runsOf(entriesOf(source, wasAvailable, reading))) {
-      const fetched = await source.prefetch?.(run.map(({ node }) => node).filter(isSmall), reading);
+      const fetched = await prefetch(source, run.map(({ node }) => node).filter(isSmall), reading);
       for (const entry of run) {
         crcs[index++] = await sendEntry(entry, output, (file, send) => {
-          const bytes = fetched?.get(file);
+          const bytes = fetched.get(file);
           const range = { first: 0, length: Math.min(file.size, output.leftBytes) };
           return bytes ? send(bytes) : source.tree.read(file, range, send, reading);
         });

@@ -41,9 +41,11 @@ export class Previews {
   async grantArchive(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<DownloadCheck> {
     const { group_id, selection } = v.parse(archiveRequestSchema, request);
     const { revision } = await daemon.rpc('follow_path', { group_id, path: '', revision: null }, { signal });
-    const tree = new SelectedTree(new RemoteTree(daemon, group_id, revision, { detailed: true }), pathsOf(selection));
+    const remote = new RemoteTree(daemon, group_id, revision, { detailed: true });
+    const tree = new SelectedTree(remote, pathsOf(selection));
     const name = leafName(tree.top) || group_id;
-    const file = await zipOf({ tree, directory: await tree.find(tree.top, signal), name }, signal);
+    const directory = await tree.find(tree.top, signal);
+    const file = await zipOf({ tree, directory, name, readBatch: remote.readBatch }, signal);
     const url = this.#addressOf({ path: `${name}.zip`, file, isAttachment: true });
     if (!file.missing) return { url, absent: tree.unlisted };
     const { count, paths, isGone } = file.missing;

@@ -17,7 +17,7 @@ import { exactArchiveOf, requireRequestedArchive, versionReplaced } from './arch
 import type { DownloadReports } from './download-reports.ts';
 import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
 import { CONCURRENCY, TIMEOUTS } from './limits.ts';
-import { SmallFilePrefetcher } from './small-files.ts';
+import { SmallFileReader } from './small-files.ts';
 
 /** The party whose concurrency limit a download counts against. */
 interface Downloader {
@@ -180,7 +180,7 @@ export class Downloads {
     const { revision } = await access.paths.findEntry(top, exchange.wait);
     const tree = this.treeOf({ ...from, revision });
     const isSpooled = (hash: string) => this.#spool.fileCount > 0 && this.#spool.withContent(groupId, hash).length > 0;
-    const small = new SmallFilePrefetcher({ reader: this.#reader, access, groupId, isSpooled });
+    const small = new SmallFileReader({ access, groupId, isSpooled });
     const send = () =>
       whileAllowed(exchange, check, async (signal) => {
         const source: ZipSource = {
@@ -188,7 +188,7 @@ export class Downloads {
           directory: node,
           name,
           isPartial,
-          prefetch: (...all) => small.fetch(...all),
+          readBatch: small.readBatch,
         };
         const archive = await (from.snapshot ? exactArchiveOf({ ...source, tree }, signal) : zipOf(source, signal));
         requireRequestedArchive(archive, exchange.request.url!);
