@@ -31,6 +31,8 @@ const STATUS_OF: Partial<Record<ErrorCode, number>> = {
 const HEAD_IS_KNOWN = new MtError('CANCELLED', 'HEAD needs no further bytes');
 
 const transports = new WeakMap<Socket, Socket>();
+/** One error serves all responses, because it is also the reason with which each finished one aborts its signal. */
+const CLIENT_GONE = new MtError('CANCELLED', 'The client has gone');
 const closeControllers = new WeakMap<ServerResponse, AbortController>();
 
 /** Content that can be sent over HTTP with ranges and validators. */
@@ -148,8 +150,8 @@ export function cancelResponse(response: ServerResponse, reason: unknown): void 
 function closeControllerOf(response: ServerResponse): AbortController {
   return getOrInsert(closeControllers, response, () => {
     const closed = new AbortController();
-    if (response.destroyed) closed.abort(clientGone());
-    else response.once('close', () => closed.abort(clientGone()));
+    if (response.destroyed) closed.abort(CLIENT_GONE);
+    else response.once('close', () => closed.abort(CLIENT_GONE));
     return closed;
   });
 }
@@ -158,7 +160,7 @@ function closeControllerOf(response: ServerResponse): AbortController {
 export function write(response: Writable, bytes: Uint8Array | string): Promise<void> {
   return new Promise((resolve, reject) => {
     // Node drops the callback of a write to a socket that is already destroyed.
-    const onClose = () => reject(clientGone());
+    const onClose = () => reject(CLIENT_GONE);
     response.once('close', onClose);
     // Without corking, Node encrypts and sends in the next tick, where time slicing cannot account for it.
     response.cork();
@@ -174,10 +176,6 @@ export function write(response: Writable, bytes: Uint8Array | string): Promise<v
 /** Formats an HTTP date. It is capped at the year 9999, since members choose modification times. */
 export function httpDate(unixMs: number): string {
   return new Date(Math.min(unixMs, Date.UTC(9999, 11, 31))).toUTCString();
-}
-
-function clientGone(): MtError {
-  return new MtError('CANCELLED', 'The client has gone');
 }
 
 /**

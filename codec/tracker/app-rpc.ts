@@ -17,6 +17,7 @@ import { holderSchema } from './gateway-rpc.ts';
 import { gatewayUrlSchema } from './link-api.ts';
 import { lockRowSchema, lockTtlSchema } from './lock-api.ts';
 import { method, mutation, requestIdSchema as request } from './method.ts';
+import { pathReads } from './path-rpc.ts';
 import { since } from './since.ts';
 import { ignoreRulesSchema, manifestSchema, uploadMtimeSchema } from './tree-rpc.ts';
 
@@ -101,6 +102,17 @@ const appStatSchema = v.strictObject({
 /** The result of looking up a path under an app password. */
 export type AppStat = v.InferOutput<typeof appStatSchema>;
 
+/** A lookup of a path in the group, as by `app_stat` or by `link_find_entry` with details at the newest revision. */
+const appLookupSchema = v.strictObject({ as: v.picklist(['stat', 'entry']), path: groupPathSchema });
+export type AppLookup = v.InferOutput<typeof appLookupSchema>;
+
+const lookedUpSchema = v.strictObject({
+  stat: v.optional(appStatSchema),
+  found: v.optional(v.strictObject(pathReads.find_entry.result.entries)),
+});
+/** The result of an `AppLookup`. It is empty if the path is not below the password's directory. */
+export type AppLookupResult = v.InferOutput<typeof lookedUpSchema>;
+
 /** What a path must hold: a file with this manifest hash, nothing, or anything. */
 const expectedSchema = v.union([sha256Schema, v.literal('nothing'), v.literal('anything')]);
 export type PathPrecondition = v.InferOutput<typeof expectedSchema>;
@@ -165,7 +177,11 @@ export const appMethods = {
     add: v.optional(v.literal(true)),
     snapshots: v.optional(v.literal(true)),
   }),
-  open_app: method({ secret }, appViewSchema.entries),
+  /** `lookup` saves a WebDAV request the round trip for its own path. */
+  open_app: method(
+    { secret, lookup: v.optional(appLookupSchema) },
+    { ...appViewSchema.entries, ...lookedUpSchema.entries },
+  ),
   /** Resolves a snapshot's name for a pass. */
   open_snapshot: method(
     { secret, group_id: idSchema, name: idSchema },

@@ -2,9 +2,9 @@
 // they enforce its scope, not the gateway.
 
 import { MtError } from '../../../codec/errors.ts';
-import { join, parentOf, pathProblem } from '../../../codec/group-path.ts';
+import { isBelow, join, parentOf, pathProblem } from '../../../codec/group-path.ts';
 import { boundMtime } from '../../../codec/mtime.ts';
-import type { AppStat, AppView } from '../../../codec/tracker/app-rpc.ts';
+import type { AppLookup, AppLookupResult, AppStat, AppView } from '../../../codec/tracker/app-rpc.ts';
 import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import { lockOf } from '../access/access.ts';
 import { requireNotArchived } from '../access/archived.ts';
@@ -16,7 +16,8 @@ import type { Entry } from '../model/entry.ts';
 import type { State } from '../model/state.ts';
 import { lockRowOf } from '../tree/lock-records.ts';
 import { findIgnoringCase } from '../tree/similar-names.ts';
-import type { LinkScope } from './link-queries.ts';
+import { findLinkEntry, type LinkScope } from './link-queries.ts';
+import type { ServablePiecesOf } from './queries.ts';
 import { requireSnapshot } from './timeline-queries.ts';
 
 /** The minimum interval between logged uses of an app password. */
@@ -170,6 +171,19 @@ export function statForApp(state: State, { app, root }: ResolvedAppPassword, rel
     entry: like?.path === path ? statOf(state, app, like) : null,
     similar: like && like.path !== path ? like.leaf : null,
   };
+}
+
+/** Looks up a path of the group, if it is below the app password's directory. */
+export function lookUpForApp(
+  state: State,
+  open: ResolvedAppPassword,
+  { as, path }: AppLookup,
+  servablePiecesOf: ServablePiecesOf,
+): AppLookupResult {
+  const { root } = open;
+  if (!isBelow(path, root)) return {};
+  if (as === 'stat') return { stat: statForApp(state, open, root === '' ? path : path.slice(root.length + 1)) };
+  return { found: findLinkEntry(state, scopeOf(open), { path, revision: null, detailed: true }, servablePiecesOf) };
 }
 
 /** Returns the app password's row in the list of its user's computers. */

@@ -1,10 +1,12 @@
 // One request's use of an app password: how addresses map to its directory, and its calls to the trackers, which
 // confine it to that.
+import { LRUCache } from 'lru-cache';
 import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { isBelow, join, leafName } from '../../../codec/group-path.ts';
-import type { AppEdit, AppStat, AppView, PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
+import type { AppEdit, AppLookupResult, AppStat, AppView, PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -13,12 +15,20 @@ import type { GitignoreLookup } from '../../folder/rules/gitignore.ts';
 import type { IgnoreRules } from '../../folder/rules/ignore.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
 import type { GroupTree } from '../../transfers/reader/group-tree.ts';
-import type { ReadAccess } from '../../transfers/reader/ports.ts';
+import type { PathPort, ReadAccess } from '../../transfers/reader/ports.ts';
 import type { RouteContext } from '../http/context.ts';
 import { TIMEOUTS } from '../http/limits.ts';
 import { gitignoresAbove } from '../http/member-uploads.ts';
 import { Aliases } from './aliases.ts';
 import { DavRefusal } from './refusals.ts';
+
+/** Compiled ignore rules, by their patterns. Each request still gets the patterns from the trackers. */
+const compiledRules = new LRUCache<string, IgnoreRules>({ max: 16 });
+
+/** What the trackers found at a path of the group when they checked the request's password. */
+export interface FirstLookup extends AppLookupResult {
+  readonly path: string;
+}
 
 /** Where and how a file is published. `directory` is an entry id, so the file follows a rename. */
 export interface Publication {
@@ -31,6 +41,7 @@ export interface Publication {
 interface AppDeps extends Pick<AppAccess, 'context' | 'secret' | 'view' | 'signal' | 'isRclone'> {
   readonly db: Sqlite;
   readonly access: ReadAccess;
+  readonly firstLookup: FirstLookup | null;
 }
 
 /** The access of one request through an app password. Paths are relative to the password's directory, which is ''. */
@@ -55,8 +66,10 @@ export class AppAccess {
   readonly secret: LinkPass['secret'];
   readonly #access: ReadAccess;
   #rules: IgnoreRules | undefined;
+  /** It stands in only for the request's first call to the trackers. Any later call needs a newer state. */
+  #firstLookup: FirstLookup | null;
 
-  constructor({ context, db, secret, view, access, signal, isRclone }: AppDeps) {
+  constructor({ context, db, secret, view, access, signal, isRclone, firstLookup }: AppDeps) {
     this.context = context;
     this.view = view;
     this.owner = hexOf(hashLinkSecret(secret));
@@ -65,7 +78,17 @@ export class AppAccess {
     this.isRclone = isRclone;
     this.roots = view.former_path === null ? [view.path] : [view.path, view.former_path];
     this.secret = secret;
-    this.#access = access;
+    this.#firstLookup = firstLookup;
+    const findEntry: PathPort['findEntry'] = async (at, wait) => {
+      const found = this.#takeFirstLookup(at.path)?.found;
+      return found && at.revision === null ? found : await access.paths.findEntry(at, wait);
+    };
+    this.#access = { ...access, paths: { ...access.paths, findEntry } };
+  }
+
+  /** The fingerprint of the key that is derived from the password. */
+  get fingerprint(): string {
+    return this.#access.fetching.ports.identity.fingerprint;
   }
 
   /** The URL path of the password's group. */
@@ -74,7 +97,9 @@ export class AppAccess {
   }
 
   get rules(): IgnoreRules {
-    this.#rules ??= ignoreRulesOf(this.view);
+    const { team, rules } = this.view;
+    const compile = () => ignoreRulesOf({ team, rules });
+    this.#rules ??= getOrInsert<string, IgnoreRules>(compiledRules, JSON.stringify([team, rules]), compile);
     return this.#rules;
   }
 
@@ -100,12 +125,14 @@ export class AppAccess {
     return this.tree((await this.#access.paths.findEntry(top, this.#wait)).revision);
   }
 
-  stat(path: string): Promise<AppStat> {
-    return this.context.client.read('app_stat', { secret: this.secret, path }, this.#wait);
+  async stat(path: string): Promise<AppStat> {
+    const stat = this.#takeFirstLookup(this.groupPathOf(path))?.stat;
+    return stat ?? (await this.context.client.read('app_stat', { secret: this.secret, path }, this.#wait));
   }
 
   async edit(edit: AppEdit): Promise<void> {
     const { client } = this.context;
+    this.#firstLookup = null;
     while (!(await client.command('app_edit', { secret: this.secret, edit })).done) this.signal.throwIfAborted();
   }
 
@@ -155,6 +182,12 @@ export class AppAccess {
     const group = this.context.downloads.treeOf({ access: this.#access, groupId: this.view.group_id, revision: null });
     const gitignores = await gitignoresAbove(group, this.groupPathOf(path), this.signal);
     return (directory) => gitignores.get(directory);
+  }
+
+  #takeFirstLookup(groupPath: string): FirstLookup | null {
+    const lookup = this.#firstLookup;
+    this.#firstLookup = null;
+    return lookup?.path === groupPath ? lookup : null;
   }
 
   get #wait() {

@@ -4,13 +4,20 @@
 
 import * as v from 'valibot';
 import { parseAppPassword } from '../../../codec/auth/app-password.ts';
-import { fingerprintOf } from '../../../codec/auth/identity.ts';
-import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
+import { groupPathSchema } from '../../../codec/group-path.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
-import { READ_METHODS, respondToOptions, serveWebDav, type WebDavShare } from '../../../codec/http/webdav.ts';
+import {
+  pathOfUrl,
+  READ_METHODS,
+  respondToOptions,
+  serveWebDav,
+  type WebDavShare,
+} from '../../../codec/http/webdav.ts';
 import { idSchema } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { Slots } from '../../../codec/service/slots.ts';
+import type { AppLookup } from '../../../codec/tracker/app-rpc.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import { listJoinedGroups } from '../../control/base/group-lookups.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
@@ -41,6 +48,16 @@ const WRITES: Partial<Record<string, (request: WriteRequest) => Promise<void>>> 
   PROPPATCH: proppatch,
   LOCK: lock,
   UNLOCK: unlock,
+};
+/** The lookup of its own path with which a request begins, by method. */
+const FIRST_LOOKUPS: Partial<Record<string, AppLookup['as']>> = {
+  PUT: 'stat',
+  MKCOL: 'stat',
+  MOVE: 'stat',
+  COPY: 'stat',
+  GET: 'entry',
+  HEAD: 'entry',
+  PROPFIND: 'entry',
 };
 const ALL_METHODS = [...READ_METHODS, ...Object.keys(WRITES)];
 /**
@@ -134,8 +151,8 @@ export class DavRoutes {
     const pass = { secret, proof: null, app: true } as const;
     const write = WRITES[exchange.request.method!];
     const isRclone = isFromRclone(exchange);
-    const open = async (signal: AbortSignal, timeoutMs: number = TIMEOUTS.recheckMs) => {
-      const view = await client.read('open_app', { secret }, { signal, timeoutMs });
+    const open = async (signal: AbortSignal, timeoutMs: number = TIMEOUTS.recheckMs, lookup?: AppLookup) => {
+      const view = await client.read('open_app', { secret, lookup }, { signal, timeoutMs });
       if (view.user_id.toLowerCase() !== user.toLowerCase())
         throw new MtError('BAD_CREDENTIALS', 'This app password belongs to another user name');
       if (write && !view.may_write) throw new MtError('FORBIDDEN', 'This app password only reads');
@@ -144,12 +161,16 @@ export class DavRoutes {
 
     if (!links.isActive(pass)) await guard.chargeStranger(exchange);
     this.#failedPuts.watch(exchange);
-    const view = await open(exchange.signal, TIMEOUTS.trackersMs);
+    const lookup = firstLookupOf(exchange);
+    const { stat, found, ...view } = await open(exchange.signal, TIMEOUTS.trackersMs, lookup);
     exchange.markAuthenticated();
+    // A PROPFIND reads its body first. If that is still on its way, the password may end before the lookup is used.
+    const isPrompt = exchange.request.method !== 'PROPFIND' || exchange.request.complete;
+    const firstLookup = lookup && isPrompt ? { path: lookup.path, stat, found } : null;
 
     await links.use(pass, (access) =>
       whileAllowed(exchange, open, async (signal) => {
-        const app = new AppAccess({ context, db: this.#db, secret, view, access, signal, isRclone });
+        const app = new AppAccess({ context, db: this.#db, secret, view, access, signal, isRclone, firstLookup });
         if (view.is_use_due)
           await app.edit({ op: 'note_use' }).catch((error: unknown) => logFailure(context.log, error));
         const files = new StagedFiles(app);
@@ -163,7 +184,7 @@ export class DavRoutes {
   }
 
   async #readAsApp(exchange: Exchange, app: AppAccess, files: StagedFiles): Promise<void> {
-    const { view, base, secret } = app;
+    const { view, base, fingerprint } = app;
     const { group_id, user_id, may_write } = view;
     const groupId = groupIdOf(exchange);
     if (groupId !== '' && groupId !== group_id)
@@ -172,7 +193,7 @@ export class DavRoutes {
     const tree = treeOfApp(app, files);
     const locksOf = () => discoverLocks(new WriteRequest(exchange, app, files, this.#locks));
     const share = groupId === '' ? shareOfGroups(exchange, [group_id]) : { tree, base, ...(may_write && { locksOf }) };
-    const credential = { kind: 'app', user_id, fingerprint: fingerprintOf(linkKeyOf(secret)) } as const;
+    const credential = { kind: 'app', user_id, fingerprint } as const;
     await this.#read(exchange, { kind: 'member', id: user_id, credential }, { groupId: group_id }, share);
   }
 
@@ -202,6 +223,13 @@ function groupIdOf(exchange: Exchange): string {
   const [, groupId = ''] = /^\/dav\/([^/]*)/.exec(pathOf(exchange)) ?? [];
   if (groupId === '' || v.is(idSchema, groupId)) return groupId;
   throw new MtError('NO_SUCH_GROUP', 'There is no such group');
+}
+
+/** Returns the lookup that the trackers can make while they check the request's app password, if there is one. */
+function firstLookupOf(exchange: Exchange): AppLookup | undefined {
+  const as = FIRST_LOOKUPS[exchange.request.method!];
+  const path = orNull(() => pathOfUrl(exchange.request, `/dav/${groupIdOf(exchange)}`));
+  return as && v.is(groupPathSchema, path) ? { as, path } : undefined;
 }
 
 function shareOfGroups(exchange: Exchange, groupIds: readonly string[]): WebDavShare {

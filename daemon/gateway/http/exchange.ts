@@ -1,7 +1,6 @@
 // One request and its response, and how routes read it. Everything in a request is hostile until it has passed one of
 // these functions.
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
 import { chunksOf } from '../../../codec/http/request-body.ts';
@@ -11,6 +10,9 @@ import { boundMtime } from '../../../codec/mtime.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
 import { PublicError } from './errors.ts';
 import { BODY_BYTES_MAX, TIMEOUTS } from './limits.ts';
+
+/** One error serves all requests, since a stack trace for each would be a noticeable part of a small one. */
+const REQUEST_OVER = new MtError('CANCELLED', 'The request is over');
 
 /** One HTTP request at the gateway and its response. */
 export interface Exchange {
@@ -216,22 +218,23 @@ export async function whileAllowed<R>(
   const over = new AbortController();
   const signal = AbortSignal.any([exchange.signal, over.signal]);
   let refusal: unknown;
-  const watch = async (): Promise<void> => {
-    while (await sleep(TIMEOUTS.recheckMs, true, { signal }).catch(() => false)) {
-      await check(signal).catch((error: unknown) => {
-        if (signal.aborted || isRetryable(error)) return;
-        refusal = error;
-        cancelResponse(exchange.response, error);
-      });
-    }
+  const recheck = async (): Promise<void> => {
+    if (signal.aborted) return;
+    await check(signal).catch((error: unknown) => {
+      if (signal.aborted || isRetryable(error)) return;
+      refusal = error;
+      cancelResponse(exchange.response, error);
+    });
+    if (!signal.aborted) timer = setTimeout(recheck, TIMEOUTS.recheckMs);
   };
 
-  void watch();
+  let timer = setTimeout(recheck, TIMEOUTS.recheckMs);
   try {
     return await work(signal);
   } catch (error) {
     throw refusal ?? error;
   } finally {
-    over.abort(new MtError('CANCELLED', 'The request is over'));
+    clearTimeout(timer);
+    over.abort(REQUEST_OVER);
   }
 }

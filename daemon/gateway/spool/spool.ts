@@ -2,18 +2,22 @@
 //
 //   reserve ──▶ incoming/<id> ──fsync, hash──▶ row ──rename──▶ <id> ──publish──▶ acknowledged
 //
+// Uploads that are complete at the same time share the flushes of `row` and `rename`. Their commands then reach the
+// trackers together, and share the log's flush. Each remains a command of its own, with its own checks and outcome.
+//
 // A start empties incoming/. An upload outside it is deleted only by `destroy`, for a stated reason, and never because
 // it has no row. A file that takes more than one request is staged first (staging.ts), and joins at `row`.
 
 import { randomBytes } from 'node:crypto';
-import { realpathSync, rmSync, statfsSync, statSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { realpathSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { open, rm, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import type { Quota } from '../../../codec/http/propfind.ts';
 import { addCount } from '../../../codec/maps.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { freeBytes } from '../../../codec/system/files/disks.ts';
 import { syncDirectory, syncDirectorySync } from '../../../codec/system/files/durable.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
@@ -24,10 +28,11 @@ import { hexOf } from '../../base/system/hex.ts';
 import { type DestroyReason, diskReserveOf } from '../../folder/core/retention.ts';
 import { isPermanentDialError, isRetryable } from '../../network/trackers/errors.ts';
 import { type Sqlite, syncDatabase, Table, withoutFsync } from '../../storage/database/database.ts';
-import { FileHasher, type HashRequest } from '../../storage/disk/hash.ts';
+import { FileHasher, type HashRequest, type HashSource } from '../../storage/disk/hash.ts';
 import { HashPool } from '../../storage/disk/hash-pool.ts';
 import { type PieceIo, pieceIoFor } from '../../storage/disk/piece-io.ts';
 import type { ContentKey, Holder, LocalCopy } from '../../storage/local-content/holder.ts';
+import { GroupCommit } from './group-commit.ts';
 import { IncrementalHasher } from './incremental-hasher.ts';
 import {
   diskFullError,
@@ -92,6 +97,18 @@ interface Active {
   writtenBytes: number;
 }
 
+/** An upload whose bytes are durable in incoming/. */
+interface Received {
+  readonly file: NewUpload;
+  readonly manifest: Uint8Array;
+  /** Set once its row exists. */
+  upload?: Upload;
+  /** Set if its file could not be moved, which fails no other upload. */
+  moveError?: unknown;
+}
+
+type NewUpload = Omit<Upload, 'hash' | 'stored_at' | 'is_published'>;
+
 export class Spool extends Table implements Holder {
   readonly sizeBytesMax: number;
   readonly staging: Staging;
@@ -107,6 +124,7 @@ export class Spool extends Table implements Holder {
   readonly #storedBytes: Map<string, number>;
   /** The uploads that are under way. */
   readonly #active = new Map<string, Active>();
+  readonly #received = new GroupCommit<Received>((received) => this.#store(received));
   /** Blocks publishing while the drain releases contents. */
   #draining: Promise<unknown> = Promise.resolve();
 
@@ -233,16 +251,14 @@ export class Spool extends Table implements Holder {
     const active = { userId, groupId, reservedBytes: Math.max(sizeBytes ?? 0, FILE_BYTES_MIN), writtenBytes: 0 };
     this.#active.set(id, active);
 
-    let upload: Upload | undefined;
+    let received: Received | undefined;
     let mayBePublished = false;
     try {
       const manifest = await this.#receive(incoming, { id, path: temporary });
       const size = active.writtenBytes;
-      upload = this.#insert({ id, user_id: userId, group_id: groupId, path, size_bytes: size }, manifest);
-      this.#count(upload, 1);
-      active.reservedBytes = active.writtenBytes = 0;
-      await rename(temporary, join(this.#directory, id));
-      await syncDirectory(this.#directory);
+      received = { file: { id, user_id: userId, group_id: groupId, path, size_bytes: size }, manifest };
+      await this.#received.add(received);
+      if (received.moveError) throw received.moveError;
 
       // A drain under way may be releasing the same content at the trackers, which must come first.
       await this.#draining;
@@ -252,17 +268,35 @@ export class Spool extends Table implements Holder {
         mayBePublished = mayHaveApplied(error);
         throw error;
       });
-      this.markPublished(upload);
+      this.markPublished({ id });
       return size;
     } catch (error) {
       this.#hasher.forget(id);
       await rm(temporary, { force: true });
       // If the outcome is unknown, this may be the only copy of a published file. The drain finds out.
-      if (upload && !mayBePublished) await this.destroy(upload, 'refused');
+      if (received?.upload && !mayBePublished) await this.destroy(received.upload, 'refused');
       throw isDiskFull(error) ? diskFullError() : error;
     } finally {
       this.#active.delete(id);
     }
+  }
+
+  /** Gives received uploads their rows, and then their places in the spool. Each step has one flush. */
+  async #store(group: readonly Received[]): Promise<void> {
+    const uploads = this.db.transaction(() => group.map(({ file, manifest }) => this.#insert(file, manifest)))();
+    for (const [at, received] of group.entries()) {
+      const upload = uploads[at]!;
+      received.upload = upload;
+      this.#count(upload, 1);
+      Object.assign(this.#active.get(upload.id)!, { reservedBytes: 0, writtenBytes: 0 });
+      try {
+        // The transaction has just waited for the same disk, and a round trip to a thread costs more than the call.
+        renameSync(join(this.#directory, 'incoming', upload.id), this.fileOf(upload));
+      } catch (error) {
+        received.moveError = error;
+      }
+    }
+    await syncDirectory(this.#directory);
   }
 
   /** Writes an active upload's body to a new file, durably. @returns its manifest. */
@@ -279,7 +313,8 @@ export class Spool extends Table implements Holder {
       if (sizeBytes !== null) this.#hasher.onFlushed(id, { path, sizeBytes, offsetBytes, isFirst });
       isFirst = false;
     };
-    await using writer = new UploadWriter({ file, io: await this.#io, offsetBytes: 0, flushTo });
+    const io = await this.#io;
+    await using writer = new UploadWriter({ file, io, offsetBytes: 0, flushTo });
 
     for await (const chunk of incoming.body()) {
       const lacking = active.writtenBytes + chunk.length - active.reservedBytes;
@@ -293,7 +328,14 @@ export class Spool extends Table implements Holder {
     }
 
     await writer.flush();
-    return await this.#manifestOf(id, { handle: file, sizeBytes: active.writtenBytes, signal });
+    // A small file is still in the page cache, and needs no thread to be read back.
+    const cached: HashSource = {
+      read: async (into, at, size, position) => ({
+        bytesRead: await io.read(file.fd, into.subarray(at), size, position),
+      }),
+    };
+    const handle = active.writtenBytes <= io.readSize ? cached : file;
+    return await this.#manifestOf(id, { handle, sizeBytes: active.writtenBytes, signal });
   }
 
   /**
@@ -443,7 +485,9 @@ export class Spool extends Table implements Holder {
    * its file is gone already.
    */
   async destroy(upload: Upload, reason: DestroyReason | 'refused' | 'missing'): Promise<void> {
-    await rm(join(this.#directory, upload.id), { force: true });
+    await unlink(this.fileOf(upload)).catch((error: unknown) => {
+      if (errnoOf(error) !== 'ENOENT') throw error;
+    });
     const { changes } = withoutFsync(this.db, () => this.sql('DELETE FROM uploads WHERE id = ?').run(upload.id));
     if (changes > 0) this.#count(upload, -1);
     this.#log.debug({ group: upload.group_id, upload: upload.id, reason }, 'an upload left the spool');
@@ -472,7 +516,7 @@ export class Spool extends Table implements Holder {
     return withoutFsync(this.db, this.db.transaction(work));
   }
 
-  #insert(file: Omit<Upload, 'hash' | 'stored_at' | 'is_published'>, manifest: Uint8Array): Upload {
+  #insert(file: NewUpload, manifest: Uint8Array): Upload {
     const upload = { ...file, hash: hexOf(manifestHash(manifest)), stored_at: Date.now(), is_published: 0 };
     const values = `${COLUMNS}, manifest`.replaceAll(/\w+/g, '@$&');
     this.sql(`INSERT INTO uploads (${COLUMNS}, manifest) VALUES (${values})`).run({ ...upload, manifest });

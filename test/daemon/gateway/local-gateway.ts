@@ -41,9 +41,14 @@ export class LocalGateway {
     return this.#running.close();
   }
 
-  /** @param url one of a link's URLs, or its path. */
+  /** Returns the URL at which this gateway listens. @param url one of a link's URLs, or a path. */
+  addressOf(url: string): string {
+    return `http://127.0.0.1:${this.#running.port}${url.replace(PUBLIC_URL, '')}`;
+  }
+
+  /** @param url as for `addressOf`. */
   request(url: string, init: RequestInit = {}): Promise<Response> {
-    return fetch(`http://127.0.0.1:${this.#running.port}${url.replace(PUBLIC_URL, '')}`, init);
+    return fetch(this.addressOf(url), init);
   }
 
   /** Returns the body of a successful response, or else null. */

@@ -40,6 +40,28 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: "'ended'",
     test: ['codec/system/process/directory-claim', 'does not admit a second computer'],
   },
+  // Work that is saved while many files move in.
+  {
+    name: "moving in: a password's first lookup leaves its directory",
+    file: 'cluster/state/queries/app-queries.ts',
+    find: 'if (!isBelow(path, root)) return {};',
+    replace: '',
+    test: ['cluster/state/rules/gateway/app-passwords', 'a lookup that comes with the check'],
+  },
+  {
+    name: 'moving in: a first lookup outlives its password',
+    file: 'daemon/gateway/dav/routes.ts',
+    find: 'lookup && isPrompt',
+    replace: 'lookup',
+    test: ['daemon/gateway/dav/moving-in', 'while its body is on the way'],
+  },
+  {
+    name: 'moving in: a folder publishes before it reads a skipped revision',
+    file: 'daemon/folder/engine/round/loop.ts',
+    find: 'this.#pacer.deliverSkipped()',
+    replace: 'false',
+    test: ['sim/folder/long-streams', 'does not overtake an ignore rule'],
+  },
   // Questions that nobody can answer.
   {
     name: 'questions: a command warns and goes on',

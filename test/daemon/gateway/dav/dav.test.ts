@@ -44,7 +44,7 @@ function open({ sizeBytesMax = 128 * MIB, rules = [] as string[] } = {}) {
   const client = { command, registerClient: async () => 'c', identity: {} };
   const view = { user_id: 'ann', group_id: 'g', path: '', former_path: null, team: true, rules };
   const context = { spool, client, log, peers: { addresses: {} } };
-  const app = new AppAccess({ context, view, secret: new Uint8Array(16), signal } as never);
+  const app = new AppAccess({ access: {}, context, view, secret: new Uint8Array(16), signal } as never);
   const files = new StagedFiles(app);
   const put = (path: string, sizeBytes = 4, head = APPLE_DOUBLE_MAGIC) => {
     const body = async function* () {

@@ -1,5 +1,6 @@
 // What the spool acknowledges, and what it deletes. The spool, its database and its drain are real; the test plays the
 // trackers.
+import type { EventEmitter } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -119,6 +120,34 @@ test(
         { code: 'EIO', isPublished: false, stored: ['kept'] },
       );
     }
+  }),
+);
+
+test(
+  'simultaneous uploads share their flushes, and the refusal of one affects no other',
+  withSpool(async ({ stored, accept }) => {
+    const probe = await open(import.meta.filename);
+    const handles = Object.getPrototypeOf(probe);
+    await probe.close();
+    const texts = Array.from({ length: 12 }, (_, at) => `text ${at}`).sort();
+    // The first flush of the directory lasts until every file is complete.
+    const complete = Promise.withResolvers<void>();
+    const counts = { closed: 0, directoryFlushes: 0 };
+    mock.method(handles, 'sync', async function (this: typeof probe) {
+      if ((await this.stat()).isFile()) {
+        const onClose = () => ++counts.closed === texts.length && complete.resolve();
+        return void (this as unknown as EventEmitter).once('close', onClose);
+      }
+      await complete.promise;
+      counts.directoryFlushes++;
+    });
+
+    const refuse = () => Promise.reject(new MtError('FORBIDDEN', 'No'));
+    const outcomes = await Promise.all(texts.map((text, at) => accept(text, at === 0 ? refuse : undefined)));
+    assert.equal(outcomes, ['FORBIDDEN', ...texts.slice(1).map(({ length }) => length)]);
+    assert.equal(stored(), texts.slice(1));
+    // A file may still be closing when the second flush begins.
+    assert.ok(counts.directoryFlushes <= texts.length / 2, `${counts.directoryFlushes} flushes`);
   }),
 );
 

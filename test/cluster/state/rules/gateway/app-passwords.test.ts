@@ -6,6 +6,7 @@ import { payloadOfCommit } from '../../../../../cluster/state/log/commit-payload
 import type { Payloads } from '../../../../../cluster/state/log/types.ts';
 import { ticketBearerStatus } from '../../../../../cluster/state/lookups.ts';
 import {
+  lookUpForApp,
   requireAppPassword,
   scopeOf,
   snapshotScopeOf,
@@ -13,6 +14,7 @@ import {
 } from '../../../../../cluster/state/queries/app-queries.ts';
 import { listComputers, listOnlyCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
 import { findLinkEntry, linkContent, listLinkDirectory } from '../../../../../cluster/state/queries/link-queries.ts';
+import { allPiecesServable } from '../../../../../cluster/state/queries/queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
 import { APP_PASSWORDS_PER_USER_MAX } from '../../../../../codec/limits.ts';
@@ -185,6 +187,16 @@ test('it reads nothing outside its directory, nor what had its path before', () 
     assert.throws(() => linkContent(world.state, scope, fileNameOfPath(path), hashOf('hr/pay')), isOutside, path);
   for (const path of ['..', '../old/pay', 'a\u2215b', '/old'])
     assert.throws(() => statForApp(world.state, open(world), path), path);
+});
+
+test('a lookup that comes with the check of a password finds only what is below its directory', () => {
+  const { world } = team();
+  const lookUp = (as: 'stat' | 'entry', path: string) =>
+    lookUpForApp(world.state, open(world), { as, path }, allPiecesServable);
+  assert.equal(lookUp('stat', 'top/pub/sub/b'), { stat: statForApp(world.state, open(world), 'sub/b') });
+  assert.is(lookUp('entry', 'top/pub/sub/b').found?.entry?.path, 'top/pub/sub/b');
+  for (const path of ['hr/pay', 'top', 'top/public', 'old/pub/a'])
+    assert.equal([lookUp('stat', path), lookUp('entry', path)], [{}, {}], path);
 });
 
 test('it writes nothing outside its directory', () => {
