@@ -221,6 +221,8 @@ export const RULES_SINCE = {
   hiddenMoves: 13,
   /** `delete_leftover` needs `proven_at`. */
   provenLeftovers: 13,
+  /** `purge_versions`. */
+  versionPurges: 13,
 } as const;
 
 /**

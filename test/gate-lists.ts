@@ -67,6 +67,7 @@ const LONG = files(
   'cluster/state/rewind',
   'cluster/state/rules/groups/archiving',
   'daemon/bucket/objects/garage',
+  'daemon/control/purge-item-versions',
   'cluster/state/rules/groups/computers',
   'cluster/state/rules/groups/history',
   'cluster/state/rules/groups/purge',

@@ -10,6 +10,7 @@ const historyEventSchema = v.strictObject({ ...historyEventEntries, path: textOr
 const suspendedLinksField = {
   suspended_links: v.optional(rowsOf({ ...groupFields, link_id: v.string(), path: v.string() })),
 };
+const purgedPathFields = { ...groupFields, path: v.string(), ignored_by: textOrNull };
 const snapshotFields = { ...groupFields, name: v.string() };
 
 /** The answers of the commands about a group's past: versions, rewinds, snapshots and purges. */
@@ -58,5 +59,8 @@ export const HISTORY_ANSWERS = {
   },
   remove_snapshot: v.strictObject(snapshotFields),
 
-  purge: v.strictObject({ ...groupFields, path: v.string(), ...resultOf('purge').entries, ignored_by: textOrNull }),
+  purge: {
+    'For a removed path': v.strictObject({ ...purgedPathFields, ...resultOf('purge').entries }),
+    'With `--earlier-versions`': v.strictObject({ ...purgedPathFields, ...resultOf('purge_versions').entries }),
+  },
 };

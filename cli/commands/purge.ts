@@ -1,76 +1,133 @@
 import * as Flags from '@oclif/core/flags';
-import type { PurgeResult } from '../../codec/control/purge-api.ts';
+import type { ControlParams, ControlResult } from '../../codec/control/control-api.ts';
+import type { PurgeResult, VersionPurgeResult } from '../../codec/control/purge-api.ts';
 import { EXIT_OF } from '../../codec/errors.ts';
+import type { KeptContent } from '../../codec/tracker/purge-rpc.ts';
+import type { EarlierVersion } from '../../codec/tracker/version-purge-rpc.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { PATH_MANAGER_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { listSection } from '../render/lists.ts';
-import { describeItemVersion, retiredCopySentence } from '../render/purges.ts';
+import { withRemovedMark } from '../render/people.ts';
+import { describeItemVersion, earlierVersionName, retiredCopySentence, whyVersionStays } from '../render/purges.ts';
 import { isFullOutput } from '../render/screen.ts';
-import { plural } from '../render/units.ts';
+import { formatSize, formatTime, plural } from '../render/units.ts';
 import { hasDocument, readDocument } from '../server/files.ts';
 
 const LISTED_MAX = 10;
 
+/** What decides which copies a purge reaches, apart from its own result. */
+interface Setting {
+  readonly groupId: string;
+  /** The ignore rule that covers the path. */
+  readonly rule: string | null;
+  readonly stored: ControlResult<'list_members'>['stored'] | undefined;
+}
+
 export default class Purge extends BaseCommand<'purge'> {
-  static override description = `Makes a removed file or directory unrecoverable. Only the owner can do this.
+  static override description =
+    `Makes a removed path, or a file's earlier versions, unrecoverable. Only the owner can do this.
 
 Its versions leave the listings, and every computer deletes them from its archive and cache, an offline one when it returns. First remove the path with mt remove_file, and any snapshot that contains it.
 
-Earlier versions of an item that contain the path go too. The exit number is 9 if such a version stays, or a directory that the server's store has left.
+With --earlier-versions the file stays. The server's store, a keeper or two computers must confirm that they have its current version. A version that a snapshot has stays too.
+
+Earlier versions of an item that contain the path go too. The exit number is 9 if such a version stays, or a snapshot's, or a directory that the server's store has left.
 
 Content that another path still uses stays, and is named. So do copies outside the synced folders, ignored files, earlier off-site copies, and the disks of former members. The history keeps names and hashes. A secret that others have received is known to them: change it.`;
   static override examples = [
     'mt purge lab config/keys.env',
+    {
+      description: 'Keep the file and its last two versions:',
+      command: 'mt purge lab model.ckpt --earlier-versions --keep 2',
+    },
     { description: 'From a script:', command: 'mt purge lab old-payroll/ --yes' },
   ];
   static override args = { group_id: explicitGroupArg, path: pathArg };
   static override flags = {
     yes: Flags.boolean({ description: 'Do not ask first. Needed without a terminal' }),
+    'earlier-versions': Flags.boolean({ description: 'Keep the file, and purge only its earlier versions' }),
+    keep: Flags.integer({
+      description: 'With --earlier-versions: also keep the N versions before the current one',
+      helpValue: 'N',
+      min: 0,
+      max: 1_000_000,
+      dependsOn: ['earlier-versions'],
+    }),
     'with-item': Flags.boolean({
       description: "Also purge an item's version that is unreadable, or has another file's only copy",
     }),
   };
-  static override errors = [...PATH_MANAGER_ERRORS, 'FILE_EXISTS', 'SNAPSHOT_EXISTS', 'NEEDS_ATTENTION'] as const;
+  static override errors = [
+    ...PATH_MANAGER_ERRORS,
+    'FILE_EXISTS',
+    'SNAPSHOT_EXISTS',
+    'VERSION_CONFLICT',
+    'NEEDS_ATTENTION',
+  ] as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Purge);
     const { group_id } = args;
     const { path, isDirectory } = await this.readPath(group_id, args.path, { includeRemoved: true });
     const request = { group_id, path, with_item: flags['with-item'], timeout_ms: this.timeoutMs };
-    const target = `${escapeForTerminal(path)} from ${group_id}`;
     // A rule for directories matches only a path below a directory that no longer exists.
-    const { rule: ignored_by } = await this.rpc('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
+    const { rule } = await this.rpc('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
     const about = await this.rpc('list_members', { group_id }).catch(nullOnFailure);
-    const remainsIn = (result: PurgeResult) => remainsOf(group_id, result, ignored_by, about?.stored === 'waiting');
+    const setting = { groupId: group_id, rule, stored: about?.stored };
 
-    let shown: readonly string[] = [];
-    if (!flags.yes) {
-      const preview = await this.rpc('preview_purge', request, { unbounded: true });
-      const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
-      shown = remainsIn(preview);
-      await this.confirm([`${effect}.`, ...shown], 'Purge it?');
-    }
-
-    const purged = await this.rpc('purge', request, { unbounded: true });
-    const remains = remainsIn(purged);
-    const lines = [
-      `${purged.is_complete ? 'Purged' : 'Only partly purged'} ${target}: ${amountOf(purged)}.`,
-      ...(remains.join() === shown.join() ? [] : remains),
+    const { purged, lines } = flags['earlier-versions']
+      ? await this.#purgeVersions({ ...request, keep: flags.keep }, setting, flags.yes)
+      : await this.#purgePath(request, setting, flags.yes);
+    const text = [
+      ...lines,
       ...(about?.stored === 'on' ? aboutBucket() : []),
       `To wait until every computer has deleted its copies, run on one that syncs the group: mt wait ${group_id} --everyone`,
       // Only the server knows whether there are any.
       `${hasDocument('offsite') ? 'The off-site copies' : 'If the server makes off-site copies, they'} keep it until they expire. To delete it there now, run on the server: mt offsite run, then mt offsite forget --before now`,
-    ];
+    ].join('\n');
 
     // What remains is printed even with --quiet.
     if (!purged.is_complete) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    const isComplete = purged.is_complete && purged.kept.length === 0 && ignored_by === null;
-    const json = { group_id, path, ...purged, ignored_by };
-    if (isComplete) this.done(json, lines.join('\n'));
-    else this.printResult(json, () => lines.join('\n'));
+    const isComplete = purged.is_complete && purged.kept.length === 0 && rule === null;
+    const json = { group_id, path, ...purged, ignored_by: rule };
+    if (isComplete) this.done(json, text);
+    else this.printResult(json, () => text);
+  }
+
+  async #purgePath(request: ControlParams<'preview_purge'>, setting: Setting, isConfirmed: boolean) {
+    const target = `${escapeForTerminal(request.path)} from ${request.group_id}`;
+    let shown: readonly string[] = [];
+    if (!isConfirmed) {
+      const preview = await this.rpc('preview_purge', request, { unbounded: true });
+      const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
+      shown = remainsOfPath(preview, setting);
+      await this.confirm([`${effect}.`, ...shown], 'Purge it?');
+    }
+
+    const purged = await this.rpc('purge', request, { unbounded: true });
+    const remains = remainsOfPath(purged, setting);
+    const summary = `${purged.is_complete ? 'Purged' : 'Only partly purged'} ${target}: ${amountOf(purged)}.`;
+    return { purged, lines: [summary, ...(remains.join() === shown.join() ? [] : remains)] };
+  }
+
+  async #purgeVersions(request: ControlParams<'preview_purge_versions'>, setting: Setting, isConfirmed: boolean) {
+    const amountIn = ({ versions }: VersionPurgeResult): string =>
+      `${plural(versions, 'earlier version')} of ${escapeForTerminal(request.path)}`;
+    const preview = isConfirmed ? null : await this.rpc('preview_purge_versions', request, { unbounded: true });
+    const shown = preview ? effectsOnVersions(preview, setting) : [];
+    if (preview) {
+      const effect = `This deletes ${amountIn(preview)} from every computer, and cannot be undone.`;
+      await this.confirm([effect, ...shown], 'Purge them?');
+    }
+
+    const expected = preview && { expect: { revision: preview.revision, versions: preview.versions } };
+    const purged = await this.rpc('purge_versions', { ...request, ...expected, yes: true }, { unbounded: true });
+    const effects = effectsOnVersions(purged, setting);
+    const summary = `Purged ${amountIn(purged)}${purged.is_complete ? '' : '. Some earlier content stays'}.`;
+    return { purged, lines: [summary, ...(effects.join() === shown.join() ? [] : effects)] };
   }
 }
 
@@ -92,22 +149,76 @@ function amountOf({ files, versions }: PurgeResult): string {
   return `${plural(files, 'file')}${versions > 0 ? ` with ${plural(versions, 'version')}` : ''}`;
 }
 
-function remainsOf(groupId: string, result: PurgeResult, rule: string | null, isStoreOff: boolean): string[] {
-  const { kept, item_versions, has_leftover, waiting } = result;
-  const { staying = [], going = [] } = Object.groupBy(item_versions, ({ stays }) => (stays ? 'staying' : 'going'));
-  const names = waiting.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
+function remainsOfPath(result: PurgeResult, setting: Setting): string[] {
   return [
-    ...section(
-      "This rule ignores it, so its files stay in the members' folders. Have them deleted there:",
-      rule === null ? [] : [rule],
-    ),
+    ...ignoredSection(setting),
     ...section(
       'This content stays, because another path uses it. Remove and purge that one too:',
-      kept.map(
-        ({ path, used_by, current }) =>
-          `${path}: ${current ? 'also at' : 'an earlier or removed version of'} ${used_by}`,
-      ),
+      result.kept.map((twin) => `${twin.path}: ${describeTwin(twin)}`),
     ),
+    ...managedCopiesOf(result, setting),
+    ...section('These computers are offline or paused, and delete their copies when they sync again:', namesOf(result)),
+  ];
+}
+
+function effectsOnVersions(result: VersionPurgeResult, setting: Setting): string[] {
+  const { current, earlier, kept, ended_links } = result;
+  const detailsOf = ({ size, user_id, user_removed, at }: typeof current): string =>
+    `${formatSize(size)}, by ${withRemovedMark(user_id, user_removed)}, ${formatTime(at)}`;
+  const stayingFor = (reason: EarlierVersion['stays_for']): string[] =>
+    earlier
+      .filter(({ stays_for }) => stays_for === reason)
+      .map((row) => `${earlierVersionName(row)}: ${detailsOf(row)}`);
+  const spared = earlier.filter((row) => whyVersionStays(row) !== null);
+
+  return [
+    ...section('Versions that go:', stayingFor(null)),
+    ...section('Versions that stay:', [
+      `version ${current.version} (current): ${detailsOf(current)}`,
+      ...stayingFor('keep'),
+    ]),
+    ...section(
+      'These versions stay too:',
+      spared.map((row) => `${earlierVersionName(row)}: ${whyVersionStays(row)}`),
+    ),
+    ...ignoredSection(setting),
+    ...section(
+      'This content stays, because another path uses it. Purge it there too:',
+      kept.map((twin) => `version ${twin.version}: ${describeTwin(twin)}`),
+    ),
+    ...managedCopiesOf(result, setting),
+    ...section(
+      'These links show a purged version, and end:',
+      ended_links.map(({ link_id, user_id }) => `${link_id} of ${user_id}`),
+    ),
+    ...section(
+      'These computers are offline or paused. They delete their copies when they sync again, and an edit of an earlier version there becomes a conflict copy:',
+      namesOf(result),
+    ),
+  ];
+}
+
+function describeTwin({ used_by, current }: Pick<KeptContent, 'used_by' | 'current'>): string {
+  return `${current ? 'also at' : 'an earlier or removed version of'} ${used_by}`;
+}
+
+function namesOf({ waiting }: Pick<PurgeResult, 'waiting'>): string[] {
+  return waiting.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
+}
+
+function ignoredSection({ rule }: Setting): string[] {
+  const title = "This rule ignores it, so its files stay in the members' folders. Have them deleted there:";
+  return section(title, rule === null ? [] : [rule]);
+}
+
+/** Describes what becomes of the copies in items' versions, and in a directory that the store has left. */
+function managedCopiesOf(
+  { item_versions, has_leftover }: Pick<PurgeResult, 'item_versions' | 'has_leftover'>,
+  { groupId, stored }: Setting,
+): string[] {
+  const { staying = [], going = [] } = Object.groupBy(item_versions, ({ stays }) => (stays ? 'staying' : 'going'));
+  const isStoreOff = stored === 'waiting';
+  return [
     ...section("These items' versions go with it:", going.map(describeItemVersion)),
     ...section(
       "These items' versions stay, and members can read it there. Remove any snapshot, or add --with-item:",
@@ -118,7 +229,6 @@ function remainsOf(groupId: string, result: PurgeResult, rule: string | null, is
       has_leftover && !isStoreOff ? [`mt store ${groupId} --delete`] : [],
     ),
     ...(has_leftover && isStoreOff ? [retiredCopySentence(groupId)] : []),
-    ...section('These computers are offline or paused, and delete their copies when they sync again:', names),
   ];
 }
 

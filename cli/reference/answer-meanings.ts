@@ -468,8 +468,9 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   unsecured: 'With `yes`: the first files that one edit could destroy',
   unsecured_count: 'How many such files there are',
   excluded: 'How many entries `--exclude` has left out',
-  'purge.versions': 'The number of versions',
-  'purge.kept': 'The content that stays, because another path uses it',
+  'purge.versions, purge_versions.versions, preview_purge_versions.versions': 'The number of versions that are purged',
+  'purge.kept, purge_versions.kept, preview_purge_versions.kept':
+    'The content that stays, because another path uses it',
   used_by: 'That other path',
   current: "It is that path's current version",
   bundles: 'The items whose versions stay',
@@ -480,8 +481,21 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   needed_by: 'That snapshot or file',
   stays: 'It is not purged',
   has_leftover: "The server's store has left a copy of the group, which no purge reaches",
-  'purge.is_complete': "No item's version and no such copy stays. Otherwise the exit number is 9",
-  'purge.waiting': 'The computers that delete their copies when they sync again',
+  'purge.is_complete, purge_versions.is_complete, preview_purge_versions.is_complete':
+    "No snapshot, no item's version and no such copy keeps what was to be purged. Otherwise the exit number is 9",
+  'purge.waiting, purge_versions.waiting, preview_purge_versions.waiting':
+    'The computers that delete their copies when they sync again',
+  'purge.revision, purge_versions.revision, preview_purge_versions.revision': "The revision of the file's last change",
+  'purge.current, purge_versions.current, preview_purge_versions.current': 'The current version, which stays',
+  earlier: 'The earlier versions, newest first',
+  'current.user_id, earlier.user_id': 'Who published it',
+  'current.at, earlier.at': 'When it was published, in Unix ms',
+  of_deleted_file: 'It belongs to a deleted file that had the same name',
+  stays_for:
+    'Why it stays: `keep` covers it, the current version or such a one has the `same_content`, or a `snapshot` has it. null if it is purged',
+  'earlier.snapshot': 'That snapshot',
+  ended_links: 'The links that show only a purged version, and end with it',
+  'ended_links.user_id': 'Who made it',
   older: 'Always empty',
   ignored_by: "The rule that keeps its files in the members' folders; null if there is none",
 

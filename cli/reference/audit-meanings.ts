@@ -46,7 +46,7 @@ export const AUDIT_TYPES: Readonly<Record<string, readonly [meaning: string, ...
   link_extended: ['A link was extended', 'link_id', 'path', 'expires_at'],
   link_ended: ['A link ended or was suspended', 'link_id', 'path', 'reason'],
   links_allowed: ['Who may make links was changed', 'allow'],
-  path_purged: ['A path was purged', 'path'],
+  path_purged: ["A path was purged, or with `version` only a file's earlier versions", 'path', 'version'],
   downloaded: [
     'The gateway served a download. One row counts an hour of one credential and file',
     'kind',
@@ -134,5 +134,8 @@ export const AUDIT_DETAILS: Readonly<Record<string, readonly [type: string, mean
   url: ['string or null', 'null if the address was removed'],
   viewed: ['`true`', 'The viewer read it, to show it or as the next picture'],
   uses: ['number', 'How many people the invitation admits'],
-  version: ['number', "The version of the log's rules"],
+  version: [
+    'number',
+    "The version of the log's rules. Of a purge: the file's version before which the others were purged",
+  ],
 };

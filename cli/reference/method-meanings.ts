@@ -33,6 +33,9 @@ export const METHOD_SUMMARIES: Readonly<Record<PublicMethod, string>> = {
   cancel_download: 'Stops a download, and deletes its partial file. The name of a directory stops all downloads in it.',
   stop_share: 'Stops sharing a file from this computer. It stays on the disk.',
   remove_file: 'Removes a file from the group, and so from every synced folder.',
+  preview_purge_versions: 'Returns what `purge_versions` would do, or fails as it would. It changes nothing.',
+  purge_versions:
+    "Deletes a file's [earlier versions](../use/undo.md#purging-earlier-versions) for good. The file stays. Only the owner can do this.",
   sync: 'Starts or changes a synced folder. The files that are already in the directory are published.',
   unsync: 'Stops syncing a folder. Its files stay on the disk.',
   wait_for_folder: "Waits until this computer's folder is up to date.",
@@ -122,6 +125,13 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'changes.changes.executable': '',
   'changes.changes.target': 'Of a symlink',
   'changes.changes.locked_by': "The user who holds the file's lock",
+
+  'preview_purge_versions.params.path, purge_versions.params.path': 'The path of a file or an item in the group',
+  'params.keep': 'How many of the newest earlier versions stay. Default: 0',
+  'params.with_item': "Also purge an item's version that is unreadable, or has another file's only copy",
+  'params.expect': 'Fail with `VERSION_CONFLICT` unless a preview would still return these two fields',
+  'params.expect.revision, params.expect.versions': '',
+  'purge_versions.params.yes': 'Must be true. Without it, the call fails with `NEEDS_ATTENTION`',
 
   'leave_group.params.yes':
     'Leave even if the group ends, or only this user has some of its files. Without it, that fails with `NEEDS_ATTENTION`',

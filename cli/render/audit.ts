@@ -114,7 +114,8 @@ const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
   app_password_made: ({ group, detail }) =>
     `made an app password for ${group}${detail.snapshots ? ' and its snapshots' : ''}`,
   app_password_ended: ({ user, group }) => `ended an app password of ${user} for ${group}`,
-  path_purged: ({ path }) => `purged ${path}`,
+  path_purged: ({ path, detail }) =>
+    detail.version === undefined ? `purged ${path}` : `purged the versions of ${path} before version ${detail.version}`,
   server_named: ({ detail }) => `changed the server's name ${named(detail)}`,
   gateway_changed: ({ detail }) => `set the server's address to ${detail.url ?? 'none'}`,
   limits_changed: () => "changed the server's limits or policies",

@@ -98,6 +98,7 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
   const lastChange = new Map<string, number>();
   const keyOf = ({ user_id, user_removed, type, rows, path }: Burst): string => {
     if (rows[0]!.action !== undefined) return `${user_id} action ${rows[0]!.action}`;
+    if (isVersionPurge(rows[0]!)) return `${user_id} purged versions`;
     // The page's moves to another directory are another action, with its own undo.
     const isMove = type === 'renamed' && rows[0]!.renamed_from !== undefined;
     return `${withRemovedMark(user_id, user_removed)} ${type} ${isMove ? parentOf(path!) : (rows[0]!.visitor_name ?? '')}`;
@@ -141,11 +142,20 @@ export function fromVisitor({ visitor_name }: Pick<HistoryRow, 'visitor_name'>):
   return visitor_name === undefined ? '' : `, from ${describeVisitor(visitor_name)}`;
 }
 
+/** Reports whether the row is a purge that has left its file in the group. */
+function isVersionPurge({ type, version }: HistoryRow): boolean {
+  return type === 'purged' && Boolean(version);
+}
+
 function describeChange(burst: Burst, isCut: boolean, verbs: typeof VERBS): string {
   const { type, count, path, from, act, rows, version } = burst;
   if (act !== undefined) return act;
 
   const verb = verbs[type] ?? VERBS[type] ?? type;
+  if (isVersionPurge(rows[0]!)) {
+    if (count === 1) return `purged the versions of ${path} before version ${version}`;
+    return `purged earlier versions of ${count} files${whereOf(burst)}`;
+  }
   const isAboutLink = type === 'linked' || type === 'unlinked';
   // The trackers' activity queries leave out the path of a purge.
   if (path === null && type === 'purged') return 'deleted something for good';

@@ -52,6 +52,7 @@ import { purgeRules } from './rules/groups/purge.ts';
 import { roleRules } from './rules/groups/roles.ts';
 import { storeRules } from './rules/groups/store.ts';
 import { theftRules } from './rules/groups/theft.ts';
+import { versionPurgeRules } from './rules/groups/version-purge.ts';
 import { enforceHistoryQuotas } from './tree/expiry.ts';
 
 const RULES: Rules = {
@@ -76,6 +77,7 @@ const RULES: Rules = {
   ...downloadEvictionRules,
   ...lockRules,
   ...purgeRules,
+  ...versionPurgeRules,
   ...removalRules,
   ...roleRules,
   ...storeRules,

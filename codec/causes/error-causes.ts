@@ -85,7 +85,7 @@ export const ERROR_CAUSES = {
   replaced_meanwhile: titled<'group' | 'file' | 'user'>(({ file, user }) => `${user} has published a newer version of "${file}" meanwhile`, 'Look at it first', { suggestion: ({ group, file }, mt) => withCommand('Look at it first: ', mt(`download_file ${group}`, file, { operand: '<destination_path>' }), '. Or replace it all the same, with --force.') }),
   name_reused: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('For an earlier version of that one: ', mt(`restore_file ${group}`, file, { flags: '--version <number>' }))),
   different_file: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('Fetch the new one with: ', mt(`download_file ${group}`, file, { operand: '<destination_path>' }))),
-  purge_listed: advised<'group' | 'file'>('Copy what you still need to a place outside the folder, then remove it', ({ group, file }, mt) => withCommand('Copy what you still need to a place outside the folder, then remove it: ', mt(`remove_file ${group}`, file))),
+  purge_listed: advised<'group' | 'file'>('Copy what you still need to a place outside the folder, then remove it', ({ group, file }, mt) => withCommand('Copy what you still need to a place outside the folder, then remove it: ', mt(`remove_file ${group}`, file), ...(file.endsWith('/') ? [] : ['. To keep the file and purge only its earlier versions, add --earlier-versions']))),
   purge_renamed: advised<'group' | 'file'>('Purge them under that name', ({ group, file }, mt) => withCommand('Purge them under that name. They are listed by: ', mt(`history ${group}`, file))),
   not_publisher: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('You can stop sharing it yourself: ', mt(`stop_share ${group}`, file))),
 };

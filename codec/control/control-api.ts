@@ -39,7 +39,7 @@ import { operatorApi } from './operator-api.ts';
 import { peopleControl } from './people-control.ts';
 import { previewApi } from './preview-api.ts';
 import { proxyApi } from './proxy-api.ts';
-import { purgeApi } from './purge-api.ts';
+import { purgeApi, versionPurgeApi } from './purge-api.ts';
 import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import { signOnNoticeSchema } from './sign-on-notice.ts';
@@ -381,6 +381,7 @@ export const controlApi = {
   ...spaceApi,
   ...linkControl,
   ...purgeApi,
+  ...versionPurgeApi,
   ...bucketApi,
   tracker_status: read({}, trackerStatusSchema),
 

@@ -34,6 +34,8 @@ export const publicApi = {
   cancel_download: api.cancel_download,
   stop_share: api.stop_share,
   remove_file: api.remove_file,
+  preview_purge_versions: api.preview_purge_versions,
+  purge_versions: api.purge_versions,
 
   sync: api.sync,
   unsync: api.unsync,

@@ -3,7 +3,13 @@ import * as v from 'valibot';
 import { countSchema, idSchema, rowsOf } from '../ids.ts';
 import { pathFields } from '../tracker/lock-api.ts';
 import { keptContentSchema } from '../tracker/purge-rpc.ts';
-import { change, read } from './control-method.ts';
+import {
+  currentVersionSchema,
+  earlierVersionSchema,
+  endedLinksSchema,
+  expectedVersionsSchema,
+} from '../tracker/version-purge-rpc.ts';
+import { change, read, yesField } from './control-method.ts';
 
 const computers = rowsOf({ user_id: idSchema, name: v.string() });
 
@@ -47,4 +53,32 @@ export const purgeApi = {
   remove_directory: change(pathFields, v.strictObject({ files: countSchema })),
   preview_purge: read(purgeFields, purgedSchema),
   purge: change(purgeFields, purgedSchema),
+};
+
+const versionTargetFields = { ...purgeFields, keep: v.optional(countSchema) };
+/** With `expect`, the purge fails unless the file and its versions are as a preview has shown them. */
+export const versionPurgeFields = { ...versionTargetFields, expect: v.optional(expectedVersionsSchema), ...yesField };
+
+const purgedVersionsSchema = v.strictObject({
+  /** The revision of the file's last change. */
+  revision: countSchema,
+  current: currentVersionSchema,
+  /** Newest first. */
+  earlier: v.array(earlierVersionSchema),
+  /** The number of versions that go, including those of items. */
+  versions: countSchema,
+  kept: rowsOf({ version: countSchema, used_by: v.string(), current: v.boolean() }),
+  ended_links: endedLinksSchema,
+  item_versions: v.array(itemVersionSchema),
+  has_leftover: v.boolean(),
+  /** No snapshot, item's version or leftover keeps an earlier version. */
+  is_complete: v.boolean(),
+  waiting: computers,
+});
+export type VersionPurgeResult = v.InferOutput<typeof purgedVersionsSchema>;
+
+/** The control methods that permanently delete the earlier versions of a file that stays. */
+export const versionPurgeApi = {
+  preview_purge_versions: read(versionTargetFields, purgedVersionsSchema),
+  purge_versions: change(versionPurgeFields, purgedVersionsSchema),
 };

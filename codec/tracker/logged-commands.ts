@@ -45,6 +45,7 @@ import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
 import { groupStoreStatusSchema, leftoverEntries, storeCopiesEntries } from './store-api.ts';
 import { downloadEvictionEntries, ignoreChangeEntries } from './tree-rpc.ts';
+import { versionPurgeEntries } from './version-purge-rpc.ts';
 
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
@@ -232,6 +233,8 @@ const daemonCommands = {
     result: v.strictObject({ files: countSchema, done: v.boolean() }),
   }),
   purge: command(purgeEntries, { since: RULES_SINCE.admins, result: purgeResultSchema }),
+  /** Purges the earlier versions of a file that stays. The sender has had fresh proof of the current one. */
+  purge_versions: command(versionPurgeEntries, { since: RULES_SINCE.versionPurges }),
   /**
    * Has the store delete the copies of the group that it has left; for the owner. `proven_at` is the log index after
    * which the sender has had fresh proof of every current file and snapshot.

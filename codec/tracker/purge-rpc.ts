@@ -16,6 +16,7 @@ export const PURGE_CHECKS_MAX = 180;
 /** The versions of bundles that one step takes. With the longest paths they still fit a request. */
 export const PURGED_ITEMS_MAX = 100;
 const purgedItemSchema = v.strictObject({ path: groupPathSchema, hash: sha256Schema });
+export const purgedItemsSchema = v.pipe(v.array(purgedItemSchema), v.maxLength(PURGED_ITEMS_MAX));
 export type PurgedItem = v.InferOutput<typeof purgedItemSchema>;
 
 /**
@@ -24,6 +25,7 @@ export type PurgedItem = v.InferOutput<typeof purgedItemSchema>;
  */
 export const FILE_CLASS_COUNT = 4_093;
 const fileClassSchema = v.pipe(countSchema, v.maxValue(FILE_CLASS_COUNT - 1));
+export const fileClassesSchema = v.pipe(v.array(fileClassSchema), v.maxLength(FILE_CLASS_COUNT));
 
 /** Returns the class of a file's manifest hash in hex, or of its size. */
 export function fileClassOf(hashOrSize: string | number): number {
@@ -31,11 +33,15 @@ export function fileClassOf(hashOrSize: string | number): number {
 }
 
 /** A version of a bundle that is at or below the purged path. */
-const wholeItemSchema = v.strictObject({ ...purgedItemSchema.entries, size: countSchema, is_online: v.boolean() });
+export const wholeItemSchema = v.strictObject({
+  ...purgedItemSchema.entries,
+  size: countSchema,
+  is_online: v.boolean(),
+});
 export type WholeItem = v.InferOutput<typeof wholeItemSchema>;
 
 /** A version of a bundle, which may have the purged path at `inner`. */
-const itemCandidateSchema = v.strictObject({
+export const itemCandidateSchema = v.strictObject({
   ...purgedItemSchema.entries,
   version: countSchema,
   inner: v.string(),
@@ -56,15 +62,9 @@ export const purgeEntries = {
   path: groupPathSchema,
   from: v.nullable(v.pipe(v.string(), v.maxLength(8_192))),
   /** Earlier versions of bundles that contain the path, and go too. */
-  items: since(
-    RULES_SINCE.completePurges,
-    v.optional(v.pipe(v.array(purgedItemSchema), v.maxLength(PURGED_ITEMS_MAX))),
-  ),
+  items: since(RULES_SINCE.completePurges, v.optional(purgedItemsSchema)),
   /** The classes of the files in all bundles that the purge takes. */
-  file_classes: since(
-    RULES_SINCE.completePurges,
-    v.optional(v.pipe(v.array(fileClassSchema), v.maxLength(FILE_CLASS_COUNT))),
-  ),
+  file_classes: since(RULES_SINCE.completePurges, v.optional(fileClassesSchema)),
 };
 export const purgeResultSchema = v.strictObject({
   /** The number of paths that have had a file or a symlink. */
@@ -85,7 +85,8 @@ const verdictSchema = v.strictObject({
   at_path: v.boolean(),
   /**
    * For a content that the trackers do not know: the Unix ms of the latest purge of its file, which may have moved with
-   * a directory. Else 0.
+   * a directory. If only earlier versions were purged, the time at which the oldest remaining one was published.
+   * Else 0.
    */
   path_purged_at: countSchema,
   /**

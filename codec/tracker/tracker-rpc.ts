@@ -45,6 +45,7 @@ import { rewindReads } from './rewind-rpc.ts';
 import { signOnMethods } from './sign-on-rpc.ts';
 import { eventMethods, versionSelectorFields } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, manifestSchema, treeReads } from './tree-rpc.ts';
+import { versionPurgeReads } from './version-purge-rpc.ts';
 
 /** A tracker's hello. One that has not joined a cluster yet has no cluster id. */
 export const trackerHelloSchema = v.strictObject({
@@ -202,6 +203,7 @@ export const trackerApi = {
   ...appMethods,
   ...gatewayMethods(locatedSchema),
   ...purgeReads,
+  ...versionPurgeReads,
   ...peopleReads,
 
   list_groups: listing({}, { groups: v.array(groupRowSchema) }),

@@ -30,6 +30,7 @@ import { driveHandlers } from './files/drive.ts';
 import { fileHandlers } from './files/files.ts';
 import { lockHandlers } from './files/locks.ts';
 import { purgeHandlers } from './files/purge.ts';
+import { versionPurgeHandlers } from './files/purge-versions.ts';
 import { type ReadMethod, readHandlers } from './files/reads.ts';
 import { rewindHandlers } from './files/rewind.ts';
 import { shareHandlers } from './files/shares.ts';
@@ -107,6 +108,7 @@ export class ControlServer {
       ...ignoreHandlers(context),
       ...previewHandlers(context),
       ...purgeHandlers(context),
+      ...versionPurgeHandlers(context),
       ...(context.bucket ?? WITHOUT_BUCKET),
       ...shareHandlers(context),
       ...proxyHandlers(context),

@@ -21,7 +21,7 @@ import { PasswordField } from '../widgets/passwords.tsx';
 
 const LISTED_MAX = 5;
 /** Only a gateway asks who is at the page. */
-const Confirmed = isGateway ? FreshSession : Fragment;
+export const Confirmed = isGateway ? FreshSession : Fragment;
 
 interface Plan extends PurgeResult {
   /** The ignore rule that keeps the files in members' folders. */
@@ -95,19 +95,25 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
             )}
             <h3>What stays</h3>
             <Effects lines={remainsOf(plan)} />
-            {plan.item_versions.some(({ obstacle }) => obstacle !== null && obstacle !== 'snapshot') && (
-              <Checkbox
-                text="Delete those earlier versions too, with every file in them"
-                checked={withItem}
-                onChange={setWithItem}
-              />
-            )}
+            <WithItemChoice versions={plan.item_versions} checked={withItem} onChange={setWithItem} />
             {asksPassword && <PasswordField text="Your password" value={password} onInput={setPassword} />}
           </FooterForm>
         </Confirmed>
       )}
     </Dialog>
   );
+}
+
+interface WithItemProps {
+  readonly versions: PurgeResult['item_versions'];
+  readonly checked: boolean;
+  readonly onChange: (checked: boolean) => void;
+}
+
+/** Offers to purge the items' versions that stay by default, if there are any. */
+export function WithItemChoice({ versions, ...checkbox }: WithItemProps) {
+  if (versions.every(({ obstacle }) => obstacle === null || obstacle === 'snapshot')) return null;
+  return <Checkbox text="Delete those earlier versions too, with every file in them" {...checkbox} />;
 }
 
 function Refusal({ path, problem }: { path: string; problem: RequestError | null }) {
@@ -142,7 +148,10 @@ function amountOf({ files, versions }: PurgeResult): string {
 }
 
 /** Describes the copies that make a purge incomplete. */
-function managedCopiesOf({ item_versions, has_leftover }: PurgeResult): string[] {
+export function managedCopiesOf({
+  item_versions,
+  has_leftover,
+}: Pick<PurgeResult, 'item_versions' | 'has_leftover'>): string[] {
   const staying = item_versions.filter(({ stays }) => stays).map(describeItemVersion);
   const lines: string[] = [];
   if (staying.length > 0) lines.push(`Members can still read it in: ${someOf(staying)}.`);
@@ -165,11 +174,11 @@ function remainsOf(plan: Plan): (string | false)[] {
   ];
 }
 
-function computersOf(computers: PurgeResult['waiting']): string {
+export function computersOf(computers: PurgeResult['waiting']): string {
   return someOf(computers.map(({ user_id, name }) => `${personName(user_id)}’s ${name || 'computer'}`));
 }
 
-function someOf(all: readonly string[]): string {
+export function someOf(all: readonly string[]): string {
   const names = [...new Set(all)];
   return listWithRest(names.slice(0, LISTED_MAX), names.length);
 }

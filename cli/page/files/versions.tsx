@@ -1,4 +1,4 @@
-// A file's versions, newest first. An earlier one can be downloaded or restored.
+// A file's versions, newest first. An earlier one can be downloaded or restored, and the owner can purge them.
 
 import type { Id } from '../../../codec/ids.ts';
 import { formatSize } from '../../render/numbers.ts';
@@ -7,9 +7,12 @@ import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { authorName } from '../state/names.ts';
+import { findGroup } from '../state/page-state.ts';
 import { QuietButton } from '../widgets/buttons.tsx';
+import { DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
+import { PurgeVersionsDialog } from './purge-versions.tsx';
 
 const REFRESH_MS = 5_000;
 
@@ -30,30 +33,44 @@ export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProp
       .then(refresh)
       .then(reloadListings);
 
+  const isOwner = findGroup(groupId)?.standing === 'owner';
   return (
-    <ul class="versions">
-      {data.versions.map(({ version, user_id, user_removed, at, size, copies }, index) => (
-        <li key={version}>
-          <span>
-            Version {version}
-            {index === 0 && ' (current)'}
-            <span class="quiet">
-              {' '}
-              {authorName(user_id, { user_removed })}, {formatWhen(at)}, {formatSize(size)}
-              {copies === 0 && '. No computer has a readable copy'}
+    <>
+      <ul class="versions">
+        {data.versions.map(({ version, user_id, user_removed, at, size, copies }, index) => (
+          <li key={version}>
+            <span>
+              Version {version}
+              {index === 0 && ' (current)'}
+              <span class="quiet">
+                {' '}
+                {authorName(user_id, { user_removed })}, {formatWhen(at)}, {formatSize(size)}
+                {copies === 0 && '. No computer has a readable copy'}
+              </span>
             </span>
-          </span>
-          {index > 0 && copies > 0 && (
-            <span class="actions">
-              {mayRestore && (
-                <QuietButton text="Restore" label={`Restore version ${version}`} onClick={() => restore(version)} />
-              )}
-              <QuietButton text="Download" label={`Download version ${version}`} onClick={() => onDownload(version)} />
-            </span>
-          )}
-        </li>
-      ))}
-      {data.versions.length === 1 && <li class="quiet">There are no earlier versions.</li>}
-    </ul>
+            {index > 0 && copies > 0 && (
+              <span class="actions">
+                {mayRestore && (
+                  <QuietButton text="Restore" label={`Restore version ${version}`} onClick={() => restore(version)} />
+                )}
+                <QuietButton
+                  text="Download"
+                  label={`Download version ${version}`}
+                  onClick={() => onDownload(version)}
+                />
+              </span>
+            )}
+          </li>
+        ))}
+        {data.versions.length === 1 && <li class="quiet">There are no earlier versions.</li>}
+      </ul>
+      {isOwner && (
+        <p>
+          <DialogButton text="Delete earlier versions for good">
+            {(close) => <PurgeVersionsDialog groupId={groupId} path={path} onClose={close} onPurged={refresh} />}
+          </DialogButton>
+        </p>
+      )}
+    </>
   );
 }

@@ -46,6 +46,7 @@ import { listRemoved } from '../../state/queries/trash.ts';
 import { history, listVersions } from '../../state/queries/version-queries.ts';
 import { listLocks } from '../../state/rules/files/locks.ts';
 import { previewPurge } from '../../state/rules/groups/purge.ts';
+import { previewVersionPurge } from '../../state/rules/groups/version-purge.ts';
 import { siteOf } from '../presence/sites.ts';
 import { browseHandlers } from './browse.ts';
 import { lossViewer } from './console.ts';
@@ -160,6 +161,7 @@ const handlers = {
   follow_path: reading(followPath),
   list_holders: reading(listHolders),
   preview_purge: readingWithDamage(previewPurge),
+  preview_purge_versions: readingWithDamage(previewVersionPurge),
   list_leftovers: reading(listLeftovers),
   check_purged: reading(checkPurged),
   list_groups: reading(listGroups),

@@ -65,6 +65,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   create_snapshot:              [no,          yes,         no,          yes,         yes],
   remove_snapshot:              [no,          yes,         no,          no,          yes],
   purge:                        [no,          no,          no,          yes,         yes],
+  purge_versions:               [no,          no,          no,          no,          yes],
 
   // The caller's own copies.
   //                             reader       guest        store        archived     locked

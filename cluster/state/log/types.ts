@@ -181,8 +181,11 @@ export type StateEvent =
   | ({ readonly type: 'role_changed'; readonly role: Role } & GroupParams & UserParams)
   /** `user_id` is the lock holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & GroupParams & UserParams)
-  /** A purge has begun. `contents_purged` follows for each of its steps, each of which gives the group a new epoch. */
-  | ({ readonly type: 'path_purged' } & FileParams & UserParams)
+  /**
+   * A purge has begun. `contents_purged` follows for each of its steps, each of which gives the group a new epoch.
+   * With `version`, the file stays, and only its versions before that one are purged.
+   */
+  | ({ readonly type: 'path_purged'; readonly version?: number } & FileParams & UserParams)
   | ({ readonly type: 'contents_purged' } & GroupParams)
   /** The file has a new publisher. */
   | ({ readonly type: 'publisher_changed'; readonly previous: string } & FileParams & UserParams)

@@ -4,6 +4,7 @@ import { parentOf } from '../../../codec/group-path.ts';
 import { fileClassOf } from '../../../codec/tracker/purge-rpc.ts';
 import { pastPrefixOf } from '../base/past-contents.ts';
 import type { Stored, Table } from '../storage/table.ts';
+import type { Place } from './entries.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
 
@@ -13,7 +14,8 @@ const PURGES = {
     tree: 'count',
     /**
      * A manifest hash in hex, or its prefix (past-contents.ts) if only that was known, or ANY_CONTENT. '' for the path
-     * that the owner named. With the path '', ANY_CONTENT and the class of a file in a purged bundle.
+     * that the owner named. With the path '', ANY_CONTENT and the class of a file in a purged bundle. With a file's
+     * name as the path, CUTOFF and the id of its directory.
      */
     hash: 'text',
     path: 'text',
@@ -29,6 +31,11 @@ const PURGES = {
  * Plain files get this row too, because whether a content is a bundle is not replicated.
  */
 export const ANY_CONTENT = '*';
+/**
+ * In place of a hash, since rules 13: the versions that a place had before the row's time were purged, and the file
+ * stayed. It names the directory by its id, so it follows that directory's moves.
+ */
+const CUTOFF = '<';
 
 /** The permanent record of which contents were purged from which paths of each group. */
 export class Purges {
@@ -41,12 +48,22 @@ export class Purges {
   }
 
   /** Records a purge of the content at a path. The group must have a tree. */
-  add(group: Group, hash: string, path: string): void {
-    const row = { tree: group.number, hash, path, at: this.#state.now };
+  add(group: Group, hash: string, path: string, at: number = this.#state.now): void {
+    const row = { tree: group.number, hash, path, at };
     const known = this.#row(group, hash, path);
     if (known !== undefined) return void this.table.update(known, row);
     this.table.insert(row);
     this.#count(group, 1);
+  }
+
+  /** Records that the versions which a place had before this time were purged. @param at Unix ms. */
+  addCutoff(place: Place, at: number): void {
+    this.add(place.dir.group, CUTOFF + place.dir.id, place.leaf, Math.max(at, this.cutoffOf(place)));
+  }
+
+  /** Returns the time before which a place's versions were purged while its file stayed, in Unix ms, or 0. */
+  cutoffOf({ dir, leaf }: Place): number {
+    return this.#row(dir.group, CUTOFF + dir.id, leaf)?.at ?? 0;
   }
 
   /** Records that a purged bundle had a file of this class. The group must have a tree. */

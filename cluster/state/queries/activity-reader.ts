@@ -88,7 +88,9 @@ export class ActivityReader {
 
   #changeOf(event: HistoryEvent, removal: HistoryEvent | undefined): EntryActivity {
     const { type, file, log_index: revision } = event;
-    if (file === '' || type === 'purged') return { event, path: '', from: null, subject: null };
+    // Without a file, a row's version would be read as a number of files.
+    if (type === 'purged') return { event: { ...event, version: 0 }, path: '', from: null, subject: null };
+    if (file === '') return { event, path: '', from: null, subject: null };
     const path = pathOfFileName(file);
     const subject = this.#stateAt(path, subjectRevisionOf(event));
     const from = removal && pathOfFileName(removal.file);

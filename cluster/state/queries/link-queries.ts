@@ -31,6 +31,7 @@ import {
 import { GuestView } from './guest-view.ts';
 import type { ContentParams } from './locating.ts';
 import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
+import { isUsed } from './purge-plan.ts';
 import { allPiecesServable, type ParamsOf } from './queries.ts';
 import { isBundle, sourceOf } from './timeline-queries.ts';
 
@@ -171,11 +172,13 @@ export function isHidden({ terms }: LinkScope, path: string): boolean {
 
 /**
  * Reports whether a fixed link withholds an entry, because the group has nothing with its id and nothing at its path. A
- * directory stays, since its files may have moved out of it, and so does a bundle that has become one.
+ * directory stays, since its files may have moved out of it, and so does a bundle that has become one. It also
+ * withholds a purged version of a file that stays, which would fail the download of its whole directory.
  */
 export function isDeleted(state: State, link: LinkScope, { kind, id, path, content }: PathState): boolean {
   const { group, mode } = link.terms;
   if (mode !== 'fixed' || link.isSnapshot || kind === 'directory') return false;
+  if (kind === 'file' && state.purges.hasContent(group, content) && !isUsed(state, group, content)) return true;
   if (state.entries.withId(group, id) || state.entries.at(group, path)) return false;
   return !(kind === 'file' && isBundle(state, group, content) && isUnpacked(state, link, path));
 }

@@ -73,7 +73,10 @@ export function candidatesBelow(
  * Returns the bundles among a purged place's versions. Of a single share that nobody has any more, only spans are left.
  * It counts as an unreadable bundle, unless they show that it was none.
  */
-export function wholeItemsOf({ path, versions, spans }: PurgedPlace, availabilityOf: AvailabilityOf): WholeItem[] {
+export function wholeItemsOf(
+  { path, versions, spans }: Pick<PurgedPlace, 'path' | 'versions' | 'spans'>,
+  availabilityOf: AvailabilityOf,
+): WholeItem[] {
   if (versions.length === 0) {
     const shares = spans.filter(
       ({ hash, mtime, target }) => hash !== '' && unpackTime(mtime) === null && target !== PLAIN_SHARE,

@@ -93,6 +93,14 @@ export function planPurge(
   const isUnknown = isOnlyStep && places.length === 0 && state.purges.timeOf(group, path) === 0;
   if (isUnknown && !mayBeInBundle) throw unknownPurgedPath(group.id, path);
   if (isOnlyStep && !places.some(({ isFile }) => isFile)) requireNotRenamed(state, group, path);
+  requireRoomForPurges(state, group);
+
+  const versions = places.reduce((count, place) => count + place.versions.length, 0);
+  return { places, files: places.filter(({ isFile }) => isFile).length, versions, next, isUnknown };
+}
+
+/** Throws FORBIDDEN if the group's records of purges have used up their quota. */
+export function requireRoomForPurges(state: State, group: Group): void {
   if ((group.tree?.purgeCount ?? 0) * HISTORY_ROW_BYTES > state.policy.historyPerGroup) {
     throw new MtError(
       'FORBIDDEN',
@@ -100,9 +108,6 @@ export function planPurge(
       withCommand('Ask the people who run them for more: ', 'mt trackerd limits --history-per-group SIZE'),
     );
   }
-
-  const versions = places.reduce((count, place) => count + place.versions.length, 0);
-  return { places, files: places.filter(({ isFile }) => isFile).length, versions, next, isUnknown };
 }
 
 /** Returns a version with this content that is not at or below `root`, if it finds any. */
@@ -133,7 +138,7 @@ function requireNotRenamed(state: State, group: Group, path: string): void {
   for (const { kind, id } of place ? state.spans.at(place) : []) {
     if (ENTRY_KINDS[kind] !== 'directory') continue;
     const last = state.spans.ofEntry(group, id, Number.MAX_SAFE_INTEGER)!;
-    const newPath = state.entries.withId(group, id)?.path ?? pathOf(state, last);
+    const newPath = state.entries.withId(group, id)?.path ?? pathOfSpan(state, last);
     if (newPath === path) continue;
     throw fileRefusal(
       'NO_SUCH_FILE',
@@ -167,7 +172,7 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
 
   const known = [
     ...versions.map(({ content }) => ({ hash: content.manifestHash, path })),
-    ...[...here, ...spans].map((span) => ({ hash: span.hash || NO_CONTENT, path: pathOf(state, span) })),
+    ...[...here, ...spans].map((span) => ({ hash: span.hash || NO_CONTENT, path: pathOfSpan(state, span) })),
   ];
   // Contents whose versions have expired are known only by the hash prefixes in the path's past.
   const knownPrefixes = new Set(known.flatMap((content) => (content.path === path ? pastPrefixOf(content.hash) : [])));
@@ -183,12 +188,14 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
   return { path, versions, spans, contents, isFile: ids.size > 0 || contents.some(({ hash }) => hash !== NO_CONTENT) };
 }
 
-function hasEndedAt(state: State, { dir, leaf }: Place, id: number): boolean {
+/** Reports whether the entry with this id was deleted at this place. It must have a span. */
+export function hasEndedAt(state: State, { dir, leaf }: Place, id: number): boolean {
   const last = state.spans.ofEntry(dir.group, id, Number.MAX_SAFE_INTEGER)!;
   return last.dir === dir.id && last.name === leaf && state.entries.withId(dir.group, id) === undefined;
 }
 
-function pathOf(state: State, { dir, name }: Span): string {
+/** Returns the path that a span's place has today. */
+export function pathOfSpan(state: State, { dir, name }: Span): string {
   return state.directories.get(dir).prefix + name;
 }
 
@@ -223,7 +230,7 @@ export function checkPurged(state: State, actor: Actor, params: ParamsOf<'check_
     if (path === null) return { purged, at_path, path_purged_at: 0 };
 
     const origins = originsOf(state, directories.at(parentOf(path)), leafName(path), hash);
-    const times = origins.map((origin) => purgeTimeOf(state, origin, path));
+    const times = origins.map((origin) => Math.max(purgeTimeOf(state, origin, path), cutoffOf(state, origin, hash)));
     const hasPurgedClass = size !== undefined && state.purges.mayHaveFile(group, hash, size);
     const isInBundle = params.by_mark && (hasPurgedClass || isInPurgedBundle(state, group, directories, path));
     return {
@@ -288,8 +295,16 @@ function purgeTimeOf({ purges, revisions }: State, { entry, leftAtMs }: Origin, 
   return Math.max(before < leftAtMs ? before : 0, hadArrived ? since : 0);
 }
 
+/** Returns the time before which the origin's versions were purged while its file stayed, in Unix ms, or 0. */
+function cutoffOf({ purges }: State, { entry }: Origin, hash: string): number {
+  // Such a purge records every content of the file's past that it does not spare.
+  const prefix = pastPrefixOf(hash);
+  const wasSpared = pastPrefixesOf(entry.past).includes(prefix) && !purges.hasPrefix(entry.group, prefix);
+  return wasSpared ? 0 : purges.cutoffOf(entry);
+}
+
 /** Reports whether any version or snapshot has the content. */
-function isUsed(state: State, group: Group, hash: string): boolean {
+export function isUsed(state: State, group: Group, hash: string): boolean {
   const [version] = filesWith(state, group, hash);
   return version !== undefined || state.spans.isPinned(group, hash);
 }

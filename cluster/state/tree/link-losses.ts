@@ -37,6 +37,14 @@ export function noteForgotten(state: State, group: Group, spans: readonly Span[]
   }
 }
 
+/** Returns the fixed links that show nothing but one of these spans, and so end with its purge. */
+export function linksEndedBy(state: State, group: Group, spans: readonly Span[]): Set<Link> {
+  const ended = new Set<Link>();
+  for (const { link, path } of linksShowing(state, group, spans))
+    if (link.terms.mode === 'fixed' && path === link.terms.path) ended.add(link);
+  return ended;
+}
+
 /**
  * Yields each link that shows or has shown one of the spans, with the path at which it does. A link may appear
  * repeatedly.

@@ -168,8 +168,13 @@ export function versionToRestore(
  * Reports whether an empty version is the first half of a save. Over WebDAV, Finder and Windows truncate a file and
  * then send its content.
  */
-function isStartOfSave({ content, writer, publishedAt }: File, next: File): boolean {
-  return content.size === 0 && writer > 0 && writer === next.writer && next.publishedAt - publishedAt <= SAVE_MS_MAX;
+function isStartOfSave(file: File, next: File): boolean {
+  return file.writer === next.writer && mayBeHalfSaved(file, next.publishedAt);
+}
+
+/** Reports whether an app has emptied the file so shortly before `atMs` that its content may still follow. */
+export function mayBeHalfSaved({ content, writer, publishedAt }: File, atMs: number): boolean {
+  return content.size === 0 && writer > 0 && atMs - publishedAt <= SAVE_MS_MAX;
 }
 
 /**
@@ -319,12 +324,17 @@ export function forgetLost(state: State, file: File): void {
 /** Deletes a retired version, unless a snapshot needs it. */
 export function forgetVersion(state: State, file: File): void {
   if (file.isDeleted || isNeededBySnapshot(state, file)) return;
+  deleteVersion(state, file);
+  // The versions of a listed file are no concern of `forgetLost`, which would read them all.
+  if (hasOldRules(state) || state.entries.live(file)?.kind !== 'file') forgetLost(state, file);
+}
+
+/** Deletes one retired version, and no other. */
+export function deleteVersion(state: State, file: File): void {
   // Pass the `removed` flag on, or the remaining versions would count as those of the next file of that name.
   const before = file.removed ? versionsAt(state, file).removed.at(-2) : undefined;
   if (before) state.entries.update(before, { removed: true });
   state.entries.delete(file);
-  // The versions of a listed file are no concern of `forgetLost`, which would read them all.
-  if (hasOldRules(state) || state.entries.live(file)?.kind !== 'file') forgetLost(state, file);
 }
 
 function isPublisherOrManager({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {

@@ -35,17 +35,19 @@ export interface JudgedItem extends ItemCandidate {
 
 /**
  * Returns the candidates that contain the purged path, or may.
+ * @param stayingSha1s a version is no candidate if the path is a file with one of these contents, in hex.
  * @throws MtError FILE_EXISTS if an item's current version contains it.
  */
 export async function judgeItems(
   reader: ItemReader,
   purged: string,
   candidates: readonly ItemCandidate[],
+  stayingSha1s: ReadonlySet<string> = new Set(),
 ): Promise<JudgedItem[]> {
   const judged: JudgedItem[] = [];
   for (const same of Map.groupBy(candidates, ({ path, version }) => `${version} ${path}`).values()) {
     const item = same.find(({ is_earlier_name }) => !is_earlier_name) ?? same[0]!;
-    const verdict = await judge(reader, purged, same).catch((error: unknown) => {
+    const verdict = await judge(reader, purged, same, stayingSha1s).catch((error: unknown) => {
       if (!isMtError(error) || isMtError(error, 'FILE_EXISTS') || reader.wait.signal.aborted) throw error;
       return { obstacle: 'unreadable', needed_by: null } as const;
     });
@@ -53,6 +55,17 @@ export async function judgeItems(
     else if (verdict) judged.push({ ...item, ...verdict });
   }
   return judged;
+}
+
+/** Splits items' versions into those that a purge takes and those that stay, and describes all of them. */
+export function sortItems(items: readonly JudgedItem[], withItem = false) {
+  const stays = ({ obstacle, is_current }: JudgedItem): boolean =>
+    obstacle !== null && (!withItem || is_current || obstacle === 'snapshot');
+  const rows = items.map((item): ItemVersion => {
+    const { path, version, obstacle, needed_by } = item;
+    return { path, version, obstacle, needed_by, stays: stays(item) };
+  });
+  return { taken: items.filter((item) => !stays(item)), staying: items.filter(stays), rows };
 }
 
 /** Returns the classes of the files in these bundles. An unreadable one may have any file that fits into it. */
@@ -88,13 +101,17 @@ async function judge(
   reader: ItemReader,
   purged: string,
   same: readonly ItemCandidate[],
+  stayingSha1s: ReadonlySet<string>,
 ): Promise<Pick<JudgedItem, 'obstacle' | 'needed_by'> | null> {
   const { tree, groupId, wait } = reader;
   const item = same[0]!;
   if (!item.is_online) return { obstacle: 'unreadable', needed_by: null };
   const isPurged = ({ path }: { path: string }) => same.some(({ inner }) => path === inner || isBelow(path, inner));
   const nodes = await tree.nodesOfBundle(item, wait.signal);
-  if (!nodes.some(isPurged)) return null;
+  const [first, ...others] = nodes.filter(isPurged);
+  if (first === undefined) return null;
+  const mayStay = stayingSha1s.size > 0 && first.kind === 'file' && others.length === 0;
+  if (mayStay && stayingSha1s.has(await sha1Of(reader, first))) return null;
   if (item.is_current) {
     const message = `"${purged}" is still in ${groupId}, inside "${item.path}", and only what was removed can be purged`;
     throw new MtError('FILE_EXISTS', withCause(message, 'purge_listed', { group: groupId, file: item.path }));

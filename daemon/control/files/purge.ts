@@ -10,7 +10,7 @@ import type { Params } from '../../../codec/wire/rpc.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT, type TrackerClient } from '../../network/trackers/client.ts';
 import type { DaemonReader } from '../../transfers/reader/daemon-reader.ts';
 import { type ControlHandlers, callOptions } from '../base/context.ts';
-import { fileClassesOf, type JudgedItem, judgeItems } from './purge-items.ts';
+import { fileClassesOf, type ItemReader, judgeItems, sortItems } from './purge-items.ts';
 
 type Target = Omit<Params<typeof purgeApi, 'purge'>, 'timeout_ms'>;
 
@@ -82,43 +82,50 @@ export async function purgePath(deps: PurgeDeps, target: Target, wait: CallSetti
   return purged;
 }
 
-async function preview({ client, reads }: PurgeDeps, { group_id, path, with_item }: Target, wait: CallSettings) {
+async function preview(deps: PurgeDeps, { group_id, path, with_item }: Target, wait: CallSettings) {
+  const { client } = deps;
   const steps = [];
   for await (const step of pagesOf((from) => client.read('preview_purge', { group_id, path, from }, wait)))
     steps.push(step);
   const { is_unknown: isUnknown, has_leftover } = steps[0]!;
 
-  const { timeoutMs = COMMAND_MS_DEFAULT, signal = new AbortController().signal } = wait;
-  const tree = reads.tree({ groupId: group_id, revision: null, timeoutMs });
-  const reader = { client, tree, groupId: group_id, wait: { timeoutMs, signal } };
+  const reader = itemReaderOf(deps, group_id, wait);
   const candidates = steps.flatMap((step) => step.items);
   const items = await judgeItems(reader, path, candidates);
   if (isUnknown && items.length === 0) throw unknownPurgedPath(group_id, path);
-  const stays = ({ obstacle, is_current }: JudgedItem): boolean =>
-    obstacle !== null && (!with_item || is_current || obstacle === 'snapshot');
-  const taken = items.filter((item) => !stays(item));
-  const staying = items.filter(stays);
+  const { taken, staying, rows } = sortItems(items, with_item);
 
-  const { devices } = await client.read('list_devices', { group_id }, wait);
-  const waiting = devices.filter(
-    ({ state, online }) => !online || state === undefined || state === 'paused' || state === 'missing',
-  );
   const result: PurgeResult = {
     files: steps.reduce((count, { files }) => count + files, 0),
     versions: steps.reduce((count, { versions }) => count + versions, taken.length),
     kept: [...steps.flatMap(({ kept }) => kept), ...taken.flatMap(({ twin }) => (twin ? { path, ...twin } : []))],
     bundles: [...new Set(staying.map((item) => item.path))],
-    item_versions: items.map((item) => {
-      const { version, obstacle, needed_by } = item;
-      return { path: item.path, version, obstacle, needed_by, stays: stays(item) };
-    }),
+    item_versions: rows,
     has_leftover,
     is_complete: staying.length === 0 && !has_leftover,
-    waiting: waiting.map(({ user_id, name }) => ({ user_id, name })),
+    waiting: await waitingComputersOf(client, group_id, wait),
     older: [],
   };
   const going = [...taken, ...steps.flatMap((step) => step.whole_items)];
   return { result, taken, staying, isUnknown, readFileClasses: () => fileClassesOf(reader, going) };
+}
+
+/** Returns a reader of the group's items as they are now. */
+export function itemReaderOf({ client, reads }: PurgeDeps, groupId: string, wait: CallSettings): ItemReader {
+  const { timeoutMs = COMMAND_MS_DEFAULT, signal = new AbortController().signal } = wait;
+  return { client, tree: reads.tree({ groupId, revision: null, timeoutMs }), groupId, wait: { timeoutMs, signal } };
+}
+
+/** Returns the computers that cannot delete their copies now. */
+export async function waitingComputersOf(
+  client: TrackerClient,
+  group_id: string,
+  wait: CallSettings,
+): Promise<PurgeResult['waiting']> {
+  const { devices } = await client.read('list_devices', { group_id }, wait);
+  return devices
+    .filter(({ state, online }) => !online || state === undefined || state === 'paused' || state === 'missing')
+    .map(({ user_id, name }) => ({ user_id, name }));
 }
 
 function partWay(isFirst: boolean): (error: unknown) => never {

@@ -10,7 +10,12 @@ import {
   pageSignOnBeginSchema,
   pageSignOnLoginSchema,
 } from '../../../codec/control/page-api.ts';
-import { type PurgeResult, purgeFields } from '../../../codec/control/purge-api.ts';
+import {
+  type PurgeResult,
+  purgeFields,
+  type VersionPurgeResult,
+  versionPurgeFields,
+} from '../../../codec/control/purge-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema, requireId } from '../../../codec/ids.ts';
 import { BROWSER_TTL_MS } from '../../../codec/limits.ts';
@@ -23,6 +28,7 @@ import { computerIdOf } from '../../control/accounts/computers.ts';
 import { generateCode } from '../../control/accounts/invitations.ts';
 import { secondFactorHandlers } from '../../control/accounts/second-factor.ts';
 import { purgePath } from '../../control/files/purge.ts';
+import { purgeVersions } from '../../control/files/purge-versions.ts';
 import type { Browser } from '../access/browser.ts';
 import { type Credential, generateNonce, isShortSession, type Login } from '../access/browsers.ts';
 import { browserNameOf } from './browser-name.ts';
@@ -37,6 +43,7 @@ const COOKIE = '__Host-session';
 const WAIT = { timeoutMs: TIMEOUTS.trackersMs } as const;
 const PROVIDER_WAIT = { timeoutMs: TIMEOUTS.providerMs } as const;
 
+const versionPurgeSchema = v.strictObject({ ...versionPurgeFields, password: v.optional(passwordSchema) });
 const purgeSchema = v.strictObject({ ...purgeFields, password: v.optional(passwordSchema) });
 
 export class Logins {
@@ -199,6 +206,15 @@ export class Logins {
     return await this.#purges.use(browser.userId, async () => {
       await this.#requirePassword(exchange, browser, password);
       return await purgePath(purgeDepsOf(this.#context, browser), target, WAIT);
+    });
+  }
+
+  /** Purges a file's earlier versions, with the same check as `purge`. */
+  async purgeVersions(exchange: Exchange, browser: Browser): Promise<VersionPurgeResult> {
+    const { password, ...request } = await readJson(exchange, versionPurgeSchema);
+    return await this.#purges.use(browser.userId, async () => {
+      await this.#requirePassword(exchange, browser, password);
+      return await purgeVersions(purgeDepsOf(this.#context, browser), request, WAIT);
     });
   }
 

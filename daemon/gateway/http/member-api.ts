@@ -1,5 +1,5 @@
 // The allow-list of control methods about files, links and ignore rules that the page may call at a gateway. Each is
-// served without a folder, under the browser's own session. The purge itself is in logins.ts.
+// served without a folder, under the browser's own session. The purges themselves are in logins.ts.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlParams, ControlResult } from '../../../codec/control/control-api.ts';
 import { PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
@@ -12,7 +12,8 @@ import { type ControlHandlers, callOptions } from '../../control/base/context.ts
 import { DEFAULT_RULES, ignoredPathError, readGroupRules } from '../../control/base/group-lookups.ts';
 import { activityHandlers, type FolderlessMethod } from '../../control/files/activity.ts';
 import { entryEditHandlers } from '../../control/files/entry-edits.ts';
-import { type PurgeDeps, purgeHandlers } from '../../control/files/purge.ts';
+import { purgeHandlers } from '../../control/files/purge.ts';
+import { type VersionPurgeDeps, versionPurgeHandlers } from '../../control/files/purge-versions.ts';
 import { snapshotHandlers } from '../../control/files/rewind.ts';
 import { resolveRuleChange, ruleListingOf } from '../../control/folders/ignore.ts';
 import { linkHandlers } from '../../control/links/links.ts';
@@ -31,17 +32,14 @@ type MemberMethod =
   | FolderlessMethod
   | `${'list_entries' | 'make_directory' | 'move_entry' | 'delete_entry' | 'edit_selection'}`
   | `${'history' | 'rewind' | 'snapshot' | 'list_snapshots'}`
-  | `${'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'preview_purge'}`
+  | `${'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'preview_purge' | 'preview_purge_versions'}`
   | `${'create' | 'revoke' | 'preview'}_link`
   | 'list_links'
   | 'delete_leftover';
 
 export function memberHandlers(context: RouteContext, browser: Browser): ControlHandlers<MemberMethod> {
-  const { client, userId, access } = browser;
-  const proof: ProofContext = {
-    client,
-    dataPlane: { requestProof: (...request) => requestProof(access.fetching, ...request) },
-  };
+  const { client, userId } = browser;
+  const proof = proofContextOf(browser);
   const list = async ({ group_id, timeout_ms, ...query }: ControlParams<'list_entries'>, signal?: AbortSignal) => {
     const wait = callOptions({ timeout_ms }, signal);
     const selector = new PageSelector<ListedEntry>(query);
@@ -128,11 +126,17 @@ export function memberHandlers(context: RouteContext, browser: Browser): Control
       return { group_id: terms.group_id, path: terms.path, user_id };
     },
     preview_purge: purgeHandlers(purgeDepsOf(context, browser)).preview_purge,
+    preview_purge_versions: versionPurgeHandlers(purgeDepsOf(context, browser)).preview_purge_versions,
   };
 }
 
-export function purgeDepsOf({ downloads }: RouteContext, { client, access }: Browser): PurgeDeps {
-  return { client, reads: { tree: (options) => downloads.treeOf({ ...options, access }) } };
+function proofContextOf({ client, access }: Browser): ProofContext {
+  return { client, dataPlane: { requestProof: (...request) => requestProof(access.fetching, ...request) } };
+}
+
+export function purgeDepsOf({ downloads }: RouteContext, browser: Browser): VersionPurgeDeps {
+  const { access } = browser;
+  return { ...proofContextOf(browser), reads: { tree: (options) => downloads.treeOf({ ...options, access }) } };
 }
 
 /** Returns why a file with a temporary name, such as rclone publishes, is in no folder; null for any other entry. */

@@ -86,6 +86,7 @@ export class MemberRoutes {
     'POST /api/ask/second_factor_off': (exchange, browser) =>
       this.#logins.setSecondFactor(exchange, browser, 'second_factor_off'),
     'POST /api/ask/purge': (exchange, browser) => this.#logins.purge(exchange, browser),
+    'POST /api/ask/purge_versions': (exchange, browser) => this.#logins.purgeVersions(exchange, browser),
     'POST /api/preview': (exchange, browser) => this.#grantPreview(exchange, browser),
     'GET /api/content': (exchange, browser) => this.#sendPreview(exchange, browser),
     'POST /api/ask/read_thumbnail': (exchange, browser) => this.#context.thumbnails.readThumbnail(exchange, browser),

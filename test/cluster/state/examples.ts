@@ -98,6 +98,7 @@ const PAYLOADS: Payloads = {
   },
   make_admin: { ...G, user_id: 'bob' },
   remove_directory: { ...G, path: 'a' },
+  purge_versions: { ...G, path: 'a', keep: 1, expect: { revision: 7, versions: 2 }, items: [], file_classes: [3] },
   purge: { ...G, path: 'a/Größe', from: null },
   name_computer: { name: 'laptop' },
   retire_computer: { ...G, user_id: 'bob', fingerprint: FINGERPRINT },

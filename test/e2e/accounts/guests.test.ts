@@ -30,7 +30,7 @@ const SAMPLE_COUNT = 3;
 /** The requests that no guest may make. A new one belongs here, or in one of the product's two lists. */
 const CLOSED = new Set(
   `create_group join_group store_group archive_group add_member accept_request reject_request remove_member list_requests
-  add_members remove_members transfer_ownership allow_edits change_role make_admin change_ignore_rules purge preview_purge set_display_name
+  add_members remove_members transfer_ownership allow_edits change_role make_admin change_ignore_rules purge preview_purge purge_versions preview_purge_versions set_display_name
   invite invite_guest preview_guest find_next_owner revoke_invitation list_invitations
   create_link revoke_link resume_link extend_link set_link_hidden allow_links list_links list_linked_files list_deliveries list_suspended_links
   plan_suspension plan_forgetting plan_leaving plan_removal plan_store_off note_fetch list_leftovers delete_leftover report_leftover`.split(

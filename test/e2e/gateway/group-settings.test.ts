@@ -95,6 +95,62 @@ runSideBySide("a group's settings", [
     },
   },
   {
+    name: "the owner purges a file's earlier versions in its Versions, on the local page and at the gateway",
+    skip: findBrowser() === null ? 'there is no browser here (install chromium)' : null,
+    async run(scene) {
+      const [gateway, [a, b]] = await Promise.all([Gateway.of(scene.world), scene.pair({ 'config.toml': 'first' })]);
+      const save = async (text: string) => {
+        a.write({ 'config.toml': text });
+        await settle(a, b);
+      };
+      await save('password = "hunter2"');
+      await linkTo(a, 'config.toml');
+      await save('no password');
+      const openDialog = async (page: Page) => {
+        await page.getByText('config.toml', { exact: true }).first().click();
+        await press(page, 'Versions');
+        await inspectWidths(page, 'versions');
+        await press(page, 'Delete earlier versions for good');
+      };
+
+      const onBothPages = async ({ page: local, url }: { page: Page; url: string }) => {
+        await see(local, 'Your groups');
+        await local.goto(`${new URL(url).origin}/#/group/${a.group}`);
+        await openDialog(local);
+        await see(local, 'This destroys 2 earlier versions');
+        await save('still no password');
+        await press(local, 'Delete for good');
+        await see(local, 'have changed since the preview');
+        await see(local, 'This destroys 3 earlier versions');
+        await local.getByLabel('Keep').selectOption('2');
+        await see(local, 'This destroys 1 earlier version');
+        await press(local, 'Delete for good');
+        await see(local, 'Deleted 1 earlier version of config.toml for good.');
+
+        const page = await local.context().newPage();
+        await local.close();
+        await page.goto(`${gateway.url}/#/group/${a.group}`);
+        await page.getByLabel('User name').fill('ann');
+        await page.getByLabel('Password', { exact: true }).fill('pw-ann');
+        await press(page, 'Log in');
+        await openDialog(page);
+        await see(page, '1 link to those versions');
+        await inspectWidths(page, 'purge-versions');
+        await page.getByLabel('Your password').fill('mistyped');
+        await press(page, 'Delete for good');
+        await see(page, 'The password is wrong, so nothing was deleted');
+        safety.is((await a.ok<{ versions: unknown[] }>('list_versions', 'config.toml')).versions.length, 3);
+        await page.getByLabel('Your password').fill('pw-ann');
+        await press(page, 'Delete for good');
+        await see(page, 'Deleted 2 earlier versions of config.toml for good.');
+      };
+      await visit(scene.world, scene.ann, onBothPages, { ignoreHTTPSErrors: true, reducedMotion: 'reduce' });
+
+      await until('the archives are empty', () => a.archived().length + b.archived().length === 0);
+      safety.equal(b.content(), { 'config.toml': 'still no password' });
+    },
+  },
+  {
     name: "a group's settings can be changed by keyboard, on the local page and at the gateway",
     skip: findBrowser() === null ? 'there is no browser here (install chromium)' : null,
     async run(scene) {

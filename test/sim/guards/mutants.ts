@@ -21,6 +21,7 @@ const BACKUPS = 'daemon/folder/service/backups';
 const NEEDED = 'daemon/control/files/needed-contents';
 const LINKS = 'daemon/gateway/http/link-content';
 const PURGES = 'daemon/control/purge';
+const VERSION_PURGES = 'cluster/state/rules/groups/version-purge';
 const DELETIONS = 'daemon/control/deletions';
 const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
@@ -367,6 +368,41 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: ' && !has_leftover',
     replace: '',
     test: [PURGES, 'until the store has deleted'],
+  },
+  {
+    name: 'version purges: the current version needs no proof',
+    file: 'daemon/control/files/purge-versions.ts',
+    find: '!(await hasDurableCopy(deps, copy, reader.wait.signal))',
+    replace: 'false',
+    test: ['daemon/control/purge-versions', 'needs a keeper or two computers'],
+  },
+  {
+    name: 'version purges: a save since the preview is overlooked',
+    file: 'cluster/state/rules/groups/version-purge.ts',
+    find: 'revision !== current.pathRevision || ',
+    replace: '',
+    test: [VERSION_PURGES, 'changed since the preview'],
+  },
+  {
+    name: 'version purges: a content that stays is recorded',
+    file: 'cluster/state/rules/groups/version-purge.ts',
+    find: 'if (!isUsed(state, group, hash)) ',
+    replace: '',
+    test: [VERSION_PURGES, 'is not recorded as purged'],
+  },
+  {
+    name: 'version purges: a fallback counts as the current version',
+    file: 'cluster/state/queries/version-purge-plan.ts',
+    find: 'requireNoFallback(current, versions.at(-1));',
+    replace: '',
+    test: [VERSION_PURGES, 'is a fallback'],
+  },
+  {
+    name: 'version purges: later unlisted contents are covered',
+    file: 'cluster/state/rules/groups/version-purge.ts',
+    find: 'oldestKept.publishedAt',
+    replace: 'tx.now',
+    test: [VERSION_PURGES, 'have forgotten'],
   },
   // Deletions and departures.
   {

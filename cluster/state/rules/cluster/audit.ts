@@ -64,7 +64,7 @@ export const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof Eve
   links_allowed: ['allow'],
   app_password_made: ['fingerprint', 'snapshots'],
   app_password_ended: ['fingerprint'],
-  path_purged: [],
+  path_purged: ['version'],
   server_named: ['display_name'],
   gateway_changed: ['url'],
   limits_changed: [

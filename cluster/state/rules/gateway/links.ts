@@ -34,7 +34,7 @@ import { changeTree } from '../../model/tree-records.ts';
 import { requireLinkIn } from '../../queries/link-queries.ts';
 import { countUnexpired, linksOf } from '../../queries/offboarding.ts';
 import { findEntry } from '../../queries/path-queries.ts';
-import { linksShowing } from '../../tree/link-losses.ts';
+import { linksEndedBy, linksShowing } from '../../tree/link-losses.ts';
 import { narrowScope, onlyAt, wholeTree } from '../../tree/path-history.ts';
 import { storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
@@ -243,19 +243,16 @@ function openLinksOf(state: State, user: User, group: Group | null): Link[] {
 /**
  * Revokes the links at or below a purged path, which must not show whatever takes that name later. A fixed link is also
  * revoked if its entry was purged under a later name.
- * @param spans the spans that the purge has deleted.
+ * @param purged null if the path stays, and only earlier versions are purged.
+ * @param spans the spans whose contents are purged.
  */
-export function revokePurgedLinks(tx: Transaction, group: Group, purged: string, spans: readonly Span[]): void {
+export function revokePurgedLinks(tx: Transaction, group: Group, purged: string | null, spans: readonly Span[]): void {
   const { state } = tx;
   const { gateway } = state;
   gateway.setLastPurge(tx.index);
-  const isPurged = (path: string): boolean => path === purged || isBelow(path, purged);
-  const ended = new Set<Link>();
-  const touched = new Set<Link>();
-  for (const { link, path } of linksShowing(state, group, spans)) {
-    touched.add(link);
-    if (link.terms.mode === 'fixed' && path === link.terms.path) ended.add(link);
-  }
+  const isPurged = (path: string): boolean => purged !== null && (path === purged || isBelow(path, purged));
+  const ended = linksEndedBy(state, group, spans);
+  const touched = new Set(linksShowing(state, group, spans).map(({ link }) => link));
   for (const link of gateway.linksIn(group.id)) {
     const paths = [link.terms.path, ...(touched.has(link) ? presentPathsOf(state, link) : [])];
     if (ended.has(link) || paths.some(isPurged)) endLink(tx, link, 'purged');

@@ -154,6 +154,7 @@ test('a member cannot manage the group', async () => {
     'archive_group',
     'store_group',
     'purge',
+    'purge_versions',
   ];
   safety.equal(await unrefused(member, methods, { group_id, user_id: member.name }, /NOT_OWNER/), []);
 });

@@ -50,6 +50,18 @@ export class Losses {
         for (const hash of disks.partsOf(sha1)) this.#purged.add(hash);
   }
 
+  /**
+   * Records a purge of a file's earlier versions. It covers what the file has had under any name, except `staying`.
+   * @param purged the versions that the trackers have listed.
+   */
+  onVersionPurge(path: string, { purged, staying }: { purged: readonly string[]; staying: ReadonlySet<string> }): void {
+    const own = [...this.#listed].flatMap(([name, hashes]) => (isWithin(name, path) ? [...hashes] : []));
+    const formerNames = [...this.#listed.values()].filter((hashes) => own.some((hash) => hashes.has(hash)));
+    const parts = purged.flatMap((hash) => this.#world.disks.partsOf(hash));
+    for (const hash of [...parts, ...formerNames.flatMap((hashes) => [...hashes])])
+      if (!staying.has(hash)) this.#purged.add(hash);
+  }
+
   onStep(): void {
     for (const { name, hasQuota } of this.#world.computers.values()) if (hasQuota) this.#limited.add(name);
     this.#current = new Set();

@@ -18,6 +18,7 @@ import { SERVER_STEPS } from './server.ts';
 import { SHARE_STEPS } from './shares.ts';
 import type { StepKinds } from './step-kind.ts';
 import { UNATTENDED_STEPS } from './unattended.ts';
+import { VERSION_PURGE_STEPS } from './version-purges.ts';
 
 export const STEPS: StepKinds = {
   ...ATTRIBUTE_STEPS,
@@ -37,4 +38,5 @@ export const STEPS: StepKinds = {
   ...SERVER_STEPS,
   ...SHARE_STEPS,
   ...UNATTENDED_STEPS,
+  ...VERSION_PURGE_STEPS,
 };

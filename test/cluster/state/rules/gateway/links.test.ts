@@ -12,6 +12,7 @@ import {
   listLinkDirectory,
   requireLink,
 } from '../../../../../cluster/state/queries/link-queries.ts';
+import { previewVersionPurge } from '../../../../../cluster/state/rules/groups/version-purge.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
 import { LINKS_PER_USER_MAX } from '../../../../../codec/limits.ts';
@@ -380,6 +381,32 @@ test('a purge ends a fixed link under a later name, and marks only the links tha
   ann.commit([ann.remove('old/b'), ann.remove('old')]);
   purge('old');
   assert.equal([standing(world, 'directory'), purged('above')], ['ended', world.index]);
+});
+
+test('a purge of earlier versions ends only the fixed links to those, and their directories leave them out', () => {
+  const { world, ann } = team();
+  const path = 'top/pub/a';
+  ok(makeLink(world, 'bob', 'earlier', { mode: 'fixed', path }));
+  ok(makeLink(world, 'bob', 'directory', { mode: 'fixed' }));
+  ok(makeLink(world, 'bob', 'newest', { path }));
+  ann.commit([ann.put(path, 'clean')]);
+  ok(makeLink(world, 'bob', 'current', { mode: 'fixed', path }));
+
+  const target = { ...G, path, keep: 0 };
+  const { revision, ended_links } = previewVersionPurge(world.state, world.actor('ann'), target);
+  assert.equal(ended_links, [{ link_id: idOf('earlier'), user_id: 'bob' }]);
+  ok(world.run('ann', 'purge_versions', { ...target, expect: { revision, versions: 1 }, items: [], file_classes: [] }));
+  const standings = ['earlier', 'directory', 'newest', 'current'].map((secret) => standing(world, secret));
+  safety.equal(standings, ['ended', 'top/pub', path, path]);
+  safety.is(world.state.gateway.purgeIndex, world.index, 'the gateway empties its cache');
+
+  const listing = { path: 'top/pub', revision: null, from: null };
+  const { entries } = listLinkDirectory(world.state, open(world, 'directory'), listing);
+  safety.equal(
+    entries.map((entry) => entry.path),
+    ['top/pub/b'],
+  );
+  safety.throws(() => linkContent(world.state, open(world, 'newest'), fileNameOfPath(path), hashOf(path)));
 });
 
 test('a recovery suspends every link that shows later content, and a suspended --newest link still ends with its entry', () => {

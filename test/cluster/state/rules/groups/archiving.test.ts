@@ -63,6 +63,7 @@ function send({ world }: Project, type: CommandType, fields: object = {}): Appli
   const payload = { ...exampleOf(type), ...fields } as never;
   if (type.startsWith('operator_')) return asOperator(world, type, payload);
   if (EXAMPLES[type].actor.fingerprint === null) return world.runCluster(type as never, payload);
+  if (type === 'purge_versions') return world.run('ann', type, payload);
   return world.run(/^(app|link)_/.test(type) ? 'gateway' : 'bob', type, payload);
 }
 
@@ -109,6 +110,7 @@ const WRITES: { readonly [T in CommandType]?: (project: Project) => object[] } =
   lock: () => [{ path: 'plan' }],
   unlock: () => [{ path: 'plan' }],
   remove_snapshot: () => [{}],
+  purge_versions: ({ bob }) => [{ path: 'plan', keep: 9, expect: { revision: bob.at('plan')!.revision, versions: 0 } }],
   link_upload: () => [{ ...NEW, secret_hash: secretHashOf('link') }],
   app_upload: () => [{ ...NEW, ...APP, directory: 0 }],
   app_edit: () =>
