@@ -1,4 +1,5 @@
 // The cases of the benchmark `features`. A case prepares its scene, and returns the work to measure.
+import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { downloadPath, uploadPath } from '../harness/gateway.ts';
@@ -27,7 +28,7 @@ export interface Case {
 }
 
 function row(name: string, floor: keyof typeof FLOORS, prepare: Prepare): Case {
-  return { name, prepare, baseline: [floor, (s) => () => s.sh(FLOORS[floor])], hasStore: name.includes('store') };
+  return { name, prepare, baseline: [floor, (s) => () => s.sh(FLOORS[floor])], hasStore: /\bstore\b/.test(name) };
 }
 
 /** Runs the same script against the gateway and against `rclone serve webdav`. */
@@ -77,6 +78,9 @@ const editAll = (s: Scene) => change(s, () => writeTree(s.ann.root, s.files.map(
 const purge = (s: Scene) => s.ann.ok('purge', TOP, '--yes').then(() => s.settle());
 const settled = (s: Scene, work: Promise<unknown>) => work.then(() => s.settle());
 
+/** Replaces the tree by the same files, shared as one item. */
+const asItem = (s: Scene) => removeAll(s).then(() => settled(s, s.ann.upload(join(s.copy, TOP))));
+
 const LISTING = { scope: 'directory', text: FLAT, order: 'name', descending: false, after: null };
 
 /** The questions that both pages ask. */
@@ -107,6 +111,34 @@ function pageCases(page: string, open: (s: Scene) => Promise<Ask>): Case[] {
       ),
     ),
   ];
+}
+
+/** Edits every file. @returns the cursor of `mt changes` from before. */
+async function cursorBeforeEdits(s: Scene): Promise<string> {
+  const { cursor } = await s.bob.ok<{ cursor: string }>('changes');
+  await editAll(s);
+  return cursor;
+}
+
+async function watchCopy(s: Scene): Promise<void> {
+  await s.bob.member.agreeing('watch', s.copy, s.group);
+  await s.bob.ok('wait');
+  await s.settle();
+  await s.bob.member.agreeing('unwatch', s.copy);
+}
+
+/** Renames Bob's folder on his disk, and tells his daemon. */
+async function moveFolder(s: Scene): Promise<void> {
+  const moved = join(s.out, 'moved');
+  renameSync(s.bob.root, moved);
+  await s.bob.member.agreeing('sync', s.group, moved);
+  await s.bob.ok('wait');
+}
+
+async function archiveAndReopen(s: Scene): Promise<void> {
+  await s.ann.member.agreeing('archive_group', s.group);
+  await s.ann.member.agreeing('archive_group', s.group, '--off');
+  await s.settle();
 }
 
 const client = (s: Scene) => s.client();
@@ -198,6 +230,60 @@ export const CASES: readonly Case[] = [
     'rm',
     after((s) => archiveAll(s).then(() => s.openFiles(8_000)), purge),
   ),
+  row(
+    'mt changes',
+    'ls',
+    via(cursorBeforeEdits, (cursor, s) => s.bob.ok('changes', '--after', cursor)),
+  ),
+  row(
+    'mt list_versions',
+    'ls',
+    after(editAll, (s) => s.bob.ok('list_versions', s.files[0]!.path)),
+  ),
+  row(
+    'mt show_shares',
+    'ls',
+    now((s) => s.ann.member.ok('show_shares')),
+  ),
+  row(
+    'mt status',
+    'ls',
+    now((s) => s.ann.member.ok('status')),
+  ),
+  row(
+    'mt remove_file',
+    'rm',
+    now((s) => settled(s, s.ann.member.agreeing('remove_file', s.group, `${TOP}/`))),
+  ),
+  row(
+    'mt restore_file',
+    'cp',
+    after(removeAll, (s) => settled(s, s.ann.ok('restore_file', `${TOP}/`))),
+  ),
+  row(
+    'mt remove_snapshot',
+    'rm',
+    after(
+      (s) => snapshot(s).then(() => editAll(s)),
+      (s) => s.ann.member.agreeing('remove_snapshot', s.group, 'all'),
+    ),
+  ),
+  row(
+    'mt download_file of an item',
+    'cp',
+    after(asItem, (s) => s.bob.ok('download_file', TOP, s.out)),
+  ),
+  row('mt watch', 'sha256sum', after(removeAll, watchCopy)),
+  row('mt sync of a moved folder', 'mv', after(withBob, moveFolder)),
+  row('mt archive_group', 'ls', after(withBob, archiveAndReopen)),
+  row(
+    'mt remove_member',
+    'ls',
+    after(
+      (s) => withBob(s).then(() => s.unsync(s.bob)),
+      (s) => s.ann.member.agreeing('remove_member', s.group, 'bob'),
+    ),
+  ),
 
   row(
     'client list_files',
@@ -226,6 +312,22 @@ export const CASES: readonly Case[] = [
   ),
 
   ...pageCases('page', (s) => s.localPage()),
+  row(
+    'page ZIP',
+    'cp',
+    via(
+      (s) => s.localZip(),
+      (zip) => zip(TOP),
+    ),
+  ),
+  row(
+    'page ZIP of an item',
+    'cp',
+    via(
+      (s) => asItem(s).then(() => s.localZip()),
+      (zip) => zip(TOP),
+    ),
+  ),
   ...pageCases('gateway', async (s) => (await browser(s)).ask),
   row(
     'gateway downloads',
@@ -236,6 +338,22 @@ export const CASES: readonly Case[] = [
     'gateway ZIP',
     'cp',
     via(browser, ({ send }, s) => send(downloadPath(s.group, TOP))),
+  ),
+  row(
+    'gateway ZIP of an item',
+    'cp',
+    via(
+      (s) => asItem(s).then(() => browser(s)),
+      ({ send }, s) => send(downloadPath(s.group, TOP)),
+    ),
+  ),
+  row(
+    'gateway ZIP of a snapshot',
+    'cp',
+    via(
+      (s) => snapshot(s).then(() => s.snapshotJob()),
+      (download) => download('all'),
+    ),
   ),
   row(
     'gateway uploads',

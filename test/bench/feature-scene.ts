@@ -6,8 +6,10 @@ import { join } from 'node:path';
 import { DaemonClient } from '../../cli/client/daemon-client.ts';
 import { connect } from '../../cli/client/library.ts';
 import { startPage } from '../../cli/desktop/web/server.ts';
+import type { DownloadCheck } from '../../codec/control/page-api.ts';
+import { selectionOf } from '../../codec/selection.ts';
 import { Folder } from '../harness/folders.ts';
-import { Gateway, linkTo, runTool, type Sent } from '../harness/gateway.ts';
+import { basic, Gateway, linkTo, runTool, type Sent } from '../harness/gateway.ts';
 import { startMount } from '../harness/mounts.ts';
 import { createStoredGroup, startStore } from '../harness/store.ts';
 import { until } from '../harness/until.ts';
@@ -83,6 +85,12 @@ export class Scene {
     for (const folder of [this.bob, ...others]) await this.sync(folder);
   }
 
+  /** Stops a folder, and keeps its files. */
+  async unsync(folder: Folder): Promise<void> {
+    this.#synced.splice(this.#synced.indexOf(folder), 1);
+    await folder.ok('unsync', '--yes');
+  }
+
   /** Waits until every folder and the store have Ann's changes. */
   settle(): Promise<unknown> {
     return this.ann.ok('wait', '--everyone');
@@ -102,15 +110,35 @@ export class Scene {
 
   /** Returns a function that asks as the page of `mt web` does, beside Ann's folder. */
   async localPage(): Promise<Ask> {
-    const daemon = this.#cleanup.adopt(new DaemonClient(this.ann.member.socket, 60_000), (client) => client.close());
+    const { post } = await this.#startPage(this.ann);
+    return (method, params) => post(`/ask/${method}`, params);
+  }
+
+  /** Returns a function that downloads a directory as a ZIP from Bob's `mt web`. */
+  async localZip(): Promise<(path: string) => Promise<void>> {
+    const { origin, post } = await this.#startPage(this.bob);
+    return async (path) => {
+      const { url } = (await post('/archive', {
+        group_id: this.group,
+        selection: selectionOf([path]),
+      })) as DownloadCheck;
+      const response = await fetch(origin + url);
+      requireSuccess({ status: response.status, text: `${(await response.bytes()).length} bytes` });
+    };
+  }
+
+  async #startPage({ member }: Folder): Promise<{ origin: string; post: Ask }> {
+    const daemon = this.#cleanup.adopt(new DaemonClient(member.socket, 60_000), (client) => client.close());
     const files = join(import.meta.dirname, '..', '..', 'dist', 'web');
     const page = await startPage({ daemon, port: 0, host: undefined, files, onClose: () => {} });
     this.#cleanup.defer(() => page.close());
     const headers = { authorization: `Bearer ${page.key}`, 'content-type': 'application/json' };
-    return async (method, params) => {
+    const origin = `http://127.0.0.1:${page.port}`;
+    const post: Ask = async (path, params) => {
       const request = { method: 'POST', headers, body: JSON.stringify(params) };
-      return resultOf(await (await fetch(`http://127.0.0.1:${page.port}/ask/${method}`, request)).text());
+      return resultOf(await (await fetch(origin + path, request)).text());
     };
+    return { origin, post };
   }
 
   /** Returns Bob's browser at the gateway. */
@@ -127,6 +155,13 @@ export class Scene {
     const visitor = this.#team.gateway.visitor();
     const link = await linkTo(this.ann, TOP, ...flags);
     return { ...link, send: async (path, sent) => requireSuccess(await visitor.send(path, sent)) };
+  }
+
+  /** Returns a function that downloads a snapshot as a job does, with an app password. */
+  async snapshotJob(): Promise<(name: string) => Promise<void>> {
+    const { user, password, visitor } = await DavApp.make(this.#team.gateway, this.ann, '--snapshots');
+    const headers = basic(user, password);
+    return async (name) => requireSuccess(await visitor.send(`/snapshots/${this.group}/${name}/`, { headers }));
   }
 
   /** Returns the environment in which rclone's `lab:` is the group at the gateway, or the copy at rclone's server. */
@@ -162,7 +197,7 @@ export class Scene {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#cleanup.disposeAsync();
     for (const folder of this.#synced) await folder.ok('unsync', '--yes');
-    for (const root of [this.copy, this.out, ...this.#synced.map(({ root }) => root)])
+    for (const root of [this.copy, this.out, this.ann.root, ...this.#synced.map(({ root }) => root)])
       rmSync(root, { recursive: true, force: true });
   }
 

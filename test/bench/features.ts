@@ -1,12 +1,14 @@
 // What each feature costs through each interface, at two sizes that are ten times apart. Linux only.
 //
-//   npm run bench -- features [--only 'mt pin|webdav'] [--seed 1] [--files 2000]
+//   npm run bench -- features [--only 'mt pin|webdav'] [--seed 1] [--files 2000] [--once]
 //
 // --only: a regular expression for the cases' names (feature-cases.ts). --files: the larger size.
+// --once: only the larger size, without its peer or floor, and with the CPU time of each program.
 // Each case gets a new group, with a tree that is drawn from the seed (feature-trees.ts). CPU time is that of all
 // processes, without the start of `mt`. Growth compares it at the two sizes: 10 is linear, and the run fails above 15.
 // The last column compares the real time with a peer's or a floor's. PROFILE=DIRECTORY writes profiles for profile.ts.
 import { parseArgs } from 'node:util';
+import type { Program } from '../harness/program.ts';
 import { World } from '../harness/world.ts';
 import { CASES, type Case, type Work } from './feature-cases.ts';
 import { Scene, startTeam, type Team } from './feature-scene.ts';
@@ -18,6 +20,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     seed: { type: 'string', default: '1' },
     files: { type: 'string', default: '2000' },
+    once: { type: 'boolean', default: false },
   },
 });
 const GROWTH_MAX = 15;
@@ -33,6 +36,11 @@ const world = new World({ trackerCount: 1 });
 if (process.env.PROFILE) world.env.NODE_OPTIONS = `--cpu-prof --cpu-prof-dir=${process.env.PROFILE}`;
 let groupCount = 0;
 
+function programsOf({ gateway }: Team): Map<string, Program> {
+  const daemons = world.daemons.map(({ name, program }) => [name, program] as const);
+  return new Map([['gateway', gateway.program], ...daemons, ['tracker', world.trackers.get(1)!]]);
+}
+
 async function measure(work: Work) {
   const logIndex = async () => (await world.status(world.daemons[0]!)).trackers[0]!.last_index!;
   const before = { index: await logIndex(), cpuMs: processorMsOfTree(process.pid), atMs: performance.now() };
@@ -41,9 +49,13 @@ async function measure(work: Work) {
   return { ms, cpuMs: processorMsOfTree(process.pid) - before.cpuMs, logEntries: (await logIndex()) - before.index };
 }
 
-async function run(team: Team, testCase: Case, fileCount: number) {
+function newScene(team: Team, fileCount: number): Scene {
   const group = `group-${groupCount++}`;
-  await using scene = new Scene(team, group, drawTree(Number(values.seed), fileCount, group));
+  return new Scene(team, group, drawTree(Number(values.seed), fileCount, group));
+}
+
+async function run(team: Team, testCase: Case, fileCount: number) {
+  await using scene = newScene(team, fileCount);
   await scene.open(testCase);
   const ours = await measure(await testCase.prepare(scene));
   const baseline = fileCount === large ? await measure(await testCase.baseline[1](scene)) : ours;
@@ -70,15 +82,31 @@ async function report(team: Team, testCase: Case): Promise<boolean> {
   return growth <= GROWTH_MAX;
 }
 
-try {
-  const team = await startTeam(world);
+/** Prints a case's costs at the larger size, by program. */
+async function reportOnce(team: Team, testCase: Case): Promise<void> {
+  await using scene = newScene(team, large);
+  await scene.open(testCase);
+  const work = await testCase.prepare(scene);
+  const before = [...programsOf(team)].map(([name, { pid }]) => ({ name, pid, cpuMs: processorMsOfTree(pid) }));
+  const { ms, cpuMs, logEntries } = await measure(work);
+  const parts = before.map(({ name, pid, cpuMs }) => `${name} ${secondsOf(processorMsOfTree(pid) - cpuMs)}`);
+  const totals = `${secondsOf(ms)} s, ${logEntries} log entries, ${secondsOf(cpuMs)} CPU s`;
+  console.log(`${testCase.name}: ${totals} (${parts.join(', ')})`);
+}
+
+async function reportAll(team: Team): Promise<void> {
   console.log(`| seed ${values.seed} | ${small} files, CPU s | ${large}, CPU s | growth | s | log entries | ratio |`);
   console.log('|---|---|---|---|---|---|---|');
   for (const testCase of cases) if (!(await report(team, testCase))) process.exitCode = 1;
+}
+
+try {
+  const team = await startTeam(world);
+  if (values.once) for (const testCase of cases) await reportOnce(team, testCase);
+  else await reportAll(team);
 
   // A program writes its profile only if it is stopped.
-  const programs = [team.gateway.program, ...world.daemons.map(({ program }) => program), ...world.trackers.values()];
-  if (process.env.PROFILE) for (const program of programs) await program.stop();
+  if (process.env.PROFILE) for (const program of programsOf(team).values()) await program.stop();
 } finally {
   await world.close();
 }
