@@ -136,6 +136,7 @@ const LONG = files(
   'sim/line/seeds',
   'sim/swarm/sites/sites',
   'sim/whole/seeds',
+  'sim/whole/version-purges',
   'soak/cluster/plant',
   // Cheaper files of little risk: latency, budgets of work, status, and tests of our own tools.
   'cli/packaging/check-node',

@@ -68,8 +68,6 @@ const STORIES = {
     'ann sync path=Team; bob watch path=src; ann back_up_into path=Team; bob back_up_into path=src',
   'a first sync publishes no renamed copy of a purged item, whichever release has purged it':
     'ann sync_purged_copy n=1 early; bob sync_purged_copy n=2',
-  'a purge of earlier versions reaches a folder, a keeper and the bucket, and spares a reverted and a kept content':
-    'ann sync path=Team; bob keep path=out; ann store_on bucket; ann write path=Team/a n=1; ann write path=Team/a n=2; ann write path=Team/a n=3 large; ann write path=Team/a n=4; ann restore name=a version=1; ann mv path=Team/a to=Team/b; ann purge_versions name=b keep=1; ann rewind back=7',
 };
 
 for (const [title, story] of Object.entries(STORIES)) {

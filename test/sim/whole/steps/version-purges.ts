@@ -70,9 +70,9 @@ async function checkDeleted(world: World, purged: ReadonlySet<string>): Promise<
   for (const member of members.filter(({ isOnline }) => isOnline)) {
     const root = member.name === 'store' ? '' : world.receiverOf(member)?.path;
     if (root === undefined) continue;
-    const account = member.name === 'store' ? 'server' : member.name;
-    const user_id = member === waiter ? null : account;
-    if (!(await world.run(waiter, 'wait_for_folder', { ...IN_GROUP, user_id }, 4 * BRIEF_MS))) continue;
+    // Nobody can wait for the store alone.
+    const whom = member.name === 'store' ? { everyone: true } : { user_id: member === waiter ? null : member.name };
+    if (!(await world.run(waiter, 'wait_for_folder', { ...IN_GROUP, ...whom }, 4 * BRIEF_MS))) continue;
     world.scan();
     for (const { who, path, hash, isUnplugged } of world.disks.files.values()) {
       const isArchived = who === member.name && !isUnplugged && isWithin(path, root) && path.includes('.mt-kept');

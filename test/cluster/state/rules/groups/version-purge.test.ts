@@ -121,9 +121,11 @@ test('a purge covers former names and a deleted file of the same name, but no fi
 test('a version that the trackers have forgotten is purged if it is older than those that stay', () => {
   const { world, ann, save, purge, preview, verdictOf } = team();
   const texts = Array.from({ length: RETIRED_PER_FILE_MAX + 20 }, (_, index) => `text ${index}`);
-  save('d/f', ...texts);
+  save('d/f', ...texts.slice(0, -1));
+  world.at += 1_000;
+  save('d/f', texts.at(-1)!);
   const { at } = preview('d/f').earlier[0]!;
-  world.now += 1_000;
+  world.at += 1_000;
   purge('d/f', 1);
   ann.commit([ann.move('d', 'e')]);
 
