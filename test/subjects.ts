@@ -37,6 +37,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     transfer: ['transfer.ts', 'one file, beside other products'],
     trees: ['trees.ts', 'the ways to fetch a tree'],
     updates: ['updates.ts', 'the bytes sent for an edit'],
+    versions: ['versions.ts', "a file's versions in a bucket, beside restic"],
     wan: ['wan.ts', 'swarms over slow links, beside libtorrent'],
   },
   sim: {

@@ -36,7 +36,12 @@ export function processorMsOf(pid: number): number {
   return statMsOf(pid, ['utime', 'stime']);
 }
 
-/** The same with all of its descendants, also those that have ended. */
+/** What the children that have ended have used. */
+export function processorMsOfEndedChildren(pid: number): number {
+  return statMsOf(pid, ['cutime', 'cstime']);
+}
+
+/** What the process has used with all of its descendants, also those that have ended. */
 export function processorMsOfTree(pid: number): number {
   const children = childrenOf(pid).filter(Boolean);
   const ownMs = statMsOf(pid, ['utime', 'stime', 'cutime', 'cstime']);
