@@ -223,6 +223,8 @@ export const RULES_SINCE = {
   provenLeftovers: 13,
   /** `purge_versions`. */
   versionPurges: 13,
+  /** A group follows another group, or a value at the sign-on provider. */
+  following: 13,
 } as const;
 
 /**

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { groupFields } from '../../codec/tracker/logged-commands.ts';
-import { GROUP_ANSWERS } from './group-answers.ts';
+import { FOLLOW_ANSWER, GROUP_ANSWERS, UNFOLLOW_ANSWER } from './group-answers.ts';
 import { computerFields, memberFields, resultOf } from './parts.ts';
 
 /** The answers of the actions of `mt operator`. A listing joins its method's pages, and so lacks `next`. */
@@ -24,12 +24,16 @@ export const OPERATOR_ANSWERS = {
   'operator add_member': {
     'With one name': resultOf('operator_add_member'),
     'With several names': v.strictObject({ ...groupFields, ...resultOf('operator_add_members').entries }),
+    'With `--follow`': FOLLOW_ANSWER,
   },
   'operator store': resultOf('operator_store'),
 
   'operator invite': GROUP_ANSWERS.invite,
   'operator archive_group': GROUP_ANSWERS.archive_group,
-  'operator remove_member': v.strictObject({ ...memberFields, ...resultOf('operator_remove_member').entries }),
+  'operator remove_member': {
+    'With a name': v.strictObject({ ...memberFields, ...resultOf('operator_remove_member').entries }),
+    'With `--from`': UNFOLLOW_ANSWER,
+  },
   'operator forget': v.strictObject({ ...computerFields, ...resultOf('operator_forget').entries }),
   'operator logo': v.strictObject({ has_logo: v.boolean() }),
   'operator revoke_link': v.strictObject({ link_id: v.string() }),

@@ -1,11 +1,13 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { alsoLines, followWarnings } from '../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../codec/tracker/guest-text.ts';
 import { addedRoleSchema } from '../../codec/tracker/people-api.ts';
 import type { ControlParams } from '../client/control-client.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { MEMBER_CHANGE_ERRORS } from '../common/error-sets.ts';
+import { FOLLOW_FLAGS, followedLines, keptText, readFollow } from '../common/following.ts';
 import { explicitGroupArg, optionalArg } from '../input/arguments.ts';
 import { additionLines } from '../render/additions.ts';
 import { GUEST_ACCESS_TEXT } from '../render/guests.ts';
@@ -15,11 +17,15 @@ export default class AddMember extends BaseCommand<'add_member'> {
 
 Each is a member at once, and sees who added them. If one name is refused, nobody is added. Somebody without an account needs an invitation: mt invite.
 
+--from copies a group's people once. With --follow, this group follows that one from now on. That needs this group's owner, who must also own or administer the other. It asks first. Without a terminal, it needs --yes. See: mt help people/a-project-follows-a-department
+
 If anybody can create an account on the server, only its operator adds people who have not asked: mt trackerd groups add_member.`;
   static override examples = [
     'mt add_member lab bob cat',
     'mt add_member lab dan --role reader',
     'mt add_member lab --from sales',
+    'mt add_member lab --from sales --follow',
+    'mt add_member lab bob --stay',
   ];
   static override args = {
     group_id: explicitGroupArg,
@@ -36,6 +42,7 @@ If anybody can create an account on the server, only its operator adds people wh
         'Add everybody of this group of yours, except guests and suspended or lapsed accounts. Its readers stay readers',
       helpValue: 'GROUP',
     }),
+    ...FOLLOW_FLAGS,
   };
   static override errors = [
     ...MEMBER_CHANGE_ERRORS,
@@ -43,6 +50,8 @@ If anybody can create an account on the server, only its operator adds people wh
     'ALREADY_MEMBER',
     'NOT_OWNER',
     'TOO_LARGE',
+    'NEEDS_ATTENTION',
+    'INVALID_ARGUMENT',
     'FORBIDDEN',
     'PROTOCOL_VERSION',
   ] as const;
@@ -53,6 +62,21 @@ If anybody can create an account on the server, only its operator adds people wh
     const user_ids = (args.user_id ?? []).map((typed) => requireId('user', typed));
     const from = flags.from === undefined ? null : requireId('group', flags.from);
     const { role } = flags;
+    const following = readFollow(group_id, user_ids, flags);
+    if (following) {
+      const plan = await this.rpc('follow_group', { ...following, dry_run: true });
+      await this.confirm(followWarnings(plan, following), `Make ${group_id} follow ${from}?`);
+      const done = await this.rpc('follow_group', { ...following, yes: true });
+      return this.done(
+        { group_id, from: following.from, role: following.role, ...done },
+        followedLines(following, done).join('\n'),
+      );
+    }
+    if (flags.stay) {
+      const member = { group_id, user_id: user_ids[0]! };
+      const kept = await this.rpc('keep_member', { ...member, role });
+      return this.done({ ...member, ...kept }, keptText(member, kept));
+    }
     if (from === null && user_ids.length === 0)
       throw new MtError('USAGE', 'Name somebody to add, or a group with --from', 'See: mt help add_member');
     if (from === null && user_ids.length === 1) return await this.#addOne({ group_id, user_id: user_ids[0]!, role });
@@ -66,7 +90,10 @@ If anybody can create an account on the server, only its operator adds people wh
     const added = await this.rpc('add_member', { group_id, user_id, role });
     this.done(
       { group_id, user_id, role, ...added },
-      `${withGuestMark(user_id, added.guest)} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.`,
+      [
+        `${withGuestMark(user_id, added.guest)} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.`,
+        ...alsoLines(added),
+      ].join('\n'),
     );
     if (added.guest) this.note(GUEST_ACCESS_TEXT);
   }

@@ -4,8 +4,10 @@ import { MtError, withCommand } from '../../codec/errors.ts';
 import { idSchema, requireId } from '../../codec/ids.ts';
 import { displayNameProblem, normalizeDisplayName } from '../../codec/text/display-name.ts';
 import { proposedId } from '../../codec/text/proposed-id.ts';
+import { followWarnings } from '../../codec/tracker/following-text.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { MEMBER_CHANGE_ERRORS } from '../common/error-sets.ts';
+import { followedLines, readFollow } from '../common/following.ts';
 import { nextFolderLines } from '../common/next-folder.ts';
 import { requiredArg } from '../input/arguments.ts';
 import { additionLines } from '../render/additions.ts';
@@ -27,25 +29,43 @@ With --team, the group is set up for a shared folder: every member may edit ever
       description: 'Start with the people of this group, as mt add_member --from adds them',
       helpValue: 'GROUP',
     }),
+    follow: Flags.boolean({ description: 'With --from: follow that group, as mt add_member --follow does' }),
+    yes: Flags.boolean({ description: 'With --follow: do not ask' }),
   };
-  static override errors = [...MEMBER_CHANGE_ERRORS, 'GROUP_EXISTS', 'FORBIDDEN', 'TOO_LARGE'] as const;
+  static override errors = [
+    ...MEMBER_CHANGE_ERRORS,
+    'GROUP_EXISTS',
+    'FORBIDDEN',
+    'TOO_LARGE',
+    'NEEDS_ATTENTION',
+  ] as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(CreateGroup);
     const group_id = requireNewId(args.group_id);
+    const following = readFollow(group_id, [], flags);
+    if (following) {
+      const plan = await this.rpc('follow_group', { ...following, dry_run: true, is_new: true });
+      // Whether the server stores the group is known only once it exists.
+      await this.confirm(followWarnings({ ...plan, is_stored: true }, following), `Create ${group_id}?`);
+    }
+
     const { people } = await this.rpc('create_group', {
       group_id,
       ...(flags.team && { team: true }),
       ...(flags['no-store'] && { store: false }),
-      ...(flags.from !== undefined && { from: requireId('group', flags.from) }),
+      ...(flags.from !== undefined && !following && { from: requireId('group', flags.from) }),
     });
+    const followed = following && (await this.rpc('follow_group', { ...following, yes: true }));
     const next = flags.team ? await nextFolderLines(flags.json ? null : this.rpc, [group_id]) : [];
     const lines = [
       `Created ${flags.team ? 'team ' : ''}group ${group_id}.`,
       ...(people ? additionLines(people) : []),
+      ...(followed ? followedLines(following, followed) : []),
       ...next,
     ];
-    this.done({ group_id, ...(people && { people }) }, lines.join('\n'));
+    this.done({ group_id, ...(people && { people }), ...(followed && { following: followed }) }, lines.join('\n'));
+    if (followed?.is_stored === false) this.warning(followWarnings(followed, following!).at(-1)!);
   }
 }
 

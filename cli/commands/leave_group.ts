@@ -6,7 +6,8 @@ import { LeavingCommand } from '../common/leaving-command.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 
 export default class LeaveGroup extends LeavingCommand<'leave_group'> {
-  static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.
+  static override description =
+    `Leaves a group, or withdraws your request to join it. Your shares in this group end. You also leave the groups that follow it, unless you are a direct member there.
 
 If you own the group, the member who joined first becomes its owner. A reader or a guest never does. If only they would remain, first add a colleague, or choose a reader with mt transfer_ownership. If you are the last member, the group ends, with its Trash and its history.
 

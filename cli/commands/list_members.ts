@@ -1,3 +1,4 @@
+import { followingLines, throughText } from '../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../codec/tracker/guest-text.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { MEMBER_READ_ERRORS } from '../common/error-sets.ts';
@@ -13,8 +14,8 @@ export default class ListMembers extends BaseCommand<'list_members'> {
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListMembers);
-    const { members } = await this.rpc('list_members', { group_id: args.group_id });
-    this.printResult({ members: withDisplayNames(members) }, () =>
+    const { members, follows, followed_by, excluded } = await this.rpc('list_members', { group_id: args.group_id });
+    this.printResult({ members: withDisplayNames(members), follows, followed_by, excluded }, () =>
       namedTable(members, [
         { left: 'user', cell: (row) => row.user_id },
         {
@@ -23,7 +24,11 @@ export default class ListMembers extends BaseCommand<'list_members'> {
           cell: (row) => withGuestMark(row.role ?? (row.owner ? 'owner' : 'member'), row.guest),
         },
         { left: 'state', whole: true, cell: memberStateOf },
+        ...(follows
+          ? [{ left: 'access', cell: (row: (typeof members)[number]) => throughText(row.via) || 'direct' }]
+          : []),
       ]),
     );
+    for (const line of followingLines({ follows, followed_by, excluded })) this.note(line);
   }
 }

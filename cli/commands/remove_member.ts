@@ -1,11 +1,13 @@
 import { requireId } from '../../codec/ids.ts';
 import { countLines, invitationLines } from '../../codec/tracker/departure-text.ts';
-import type { ControlResult } from '../client/control-client.ts';
+import { managerWarning, unfollowLines } from '../../codec/tracker/following-text.ts';
+import type { ControlParams, ControlResult } from '../client/control-client.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { readUnfollow, UNFOLLOW_FLAGS, unfollowedText, unfollowLosses } from '../common/following.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { openInvitationsWarning } from '../common/open-invitations.ts';
-import { explicitGroupArg, requiredArg } from '../input/arguments.ts';
+import { explicitGroupArg, optionalArg } from '../input/arguments.ts';
 import { lastGroupSentence } from '../render/accounts.ts';
 
 type Removals = ControlResult<'remove_members'>;
@@ -16,28 +18,47 @@ export default class RemoveMember extends LeavingCommand<'remove_member'> {
 
 The member's shares and transfers in this group end at once. The invitations into it that the member has used end, and no other existing one admits that account. The codes that still work for others are listed.
 
-The files that no other computer has are named, and at a terminal it asks first.`;
-  static override examples = ['mt remove_member lab bob', 'mt remove_member lab cat dan'];
+The files that no other computer has are named, and at a terminal it asks first.
+
+The member also leaves the groups that follow this one, unless they are a direct member there. If this group follows another, that one does not bring them back. With --from, the owner stops following it.`;
+  static override examples = [
+    'mt remove_member lab bob',
+    'mt remove_member lab cat dan',
+    'mt remove_member lab --from sales',
+  ];
   static override args = {
     group_id: explicitGroupArg,
-    user_id: requiredArg('One or more members', { multiple: true }),
+    user_id: optionalArg('One or more members', { multiple: true }),
   };
-  static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_MEMBER', 'NOT_OWNER'] as const;
+  static override flags = { ...LeavingCommand.flags, ...UNFOLLOW_FLAGS };
+  static override errors = [
+    ...CHANGE_ERRORS,
+    'INVALID_NAME',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_MEMBER',
+    'NOT_OWNER',
+    'INVALID_ARGUMENT',
+    'TOO_LARGE',
+    'NEEDS_ATTENTION',
+  ] as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(RemoveMember);
     const { group_id } = args;
-    const user_ids = args.user_id.map((typed) => requireId('user', typed));
+    const user_ids = (args.user_id ?? []).map((typed) => requireId('user', typed));
+    const unfollowing = readUnfollow(group_id, user_ids.length > 0, flags);
+    if (unfollowing) return await this.#unfollow(unfollowing, flags);
+
     const [user_id, ...other_user_ids] = user_ids as [string, ...string[]];
     const isSeveral = other_user_ids.length > 0;
     const departure = { group_id, user_id, ...(isSeveral && { other_user_ids }) };
     // Shutting somebody out needs no flag, so a script only reads afterwards what was lost.
     if (this.canAsk && !flags.yes) await this.confirmLeaving(departure, `Remove ${user_ids.join(', ')}?`);
 
-    const { only_copies, losses, removed: results } = await this.#remove(group_id, user_ids);
+    const { only_copies, unnamed, losses, also, removed: results } = await this.#remove(group_id, user_ids);
     const removed = results.map(removalOf);
     const listing = await this.rpc('list_invitations', { group_id }).catch(nullOnFailure);
-    const common = { group_id, open_invitations: listing?.invitations ?? null, only_copies, losses };
+    const common = { group_id, open_invitations: listing?.invitations ?? null, only_copies, unnamed, losses, also };
     const text = removed.flatMap((removal) => removalLines(group_id, removal)).join('\n');
     const options = { isMember: true, yes: flags.yes };
     if (isSeveral) this.printDeparture({ ...common, removed }, text, options);
@@ -46,7 +67,18 @@ The files that no other computer has are named, and at a terminal it asks first.
     if (this.globals.json) return;
     const warning = openInvitationsWarning(group_id, user_ids.join(' or '), listing);
     if (warning !== null) this.warning(warning);
+    for (const { user_id, manages } of removed) if (manages) this.warning(managerWarning(user_id, manages));
     for (const removal of removed) if (removal.was_last_group) this.warning(lastGroupSentence(removal.user_id));
+  }
+
+  async #unfollow(request: ControlParams<'unfollow_group'>, flags: { readonly yes: boolean }): Promise<void> {
+    const { group_id, from } = request;
+    const plan = await this.rpc('unfollow_group', { ...request, dry_run: true });
+    const losses = unfollowLosses(plan);
+    if (losses.length > 0) await this.confirm(losses, `Stop following ${from}?`);
+    else if (this.canAsk && !flags.yes) await this.doubleCheck(unfollowLines(plan), `Stop following ${from}?`);
+    const done = await this.rpc('unfollow_group', { ...request, yes: flags.yes || losses.length > 0 });
+    this.done({ group_id, from, ...done }, unfollowedText(request, done));
   }
 
   /** Sends one name in the command that trackers under earlier log rules know too. */
@@ -60,8 +92,8 @@ The files that no other computer has are named, and at a terminal it asks first.
 
 /** Returns one member's part of the answer, with the fields that the trackers omit when they are empty. */
 function removalOf(result: Removals['removed'][number]) {
-  const { user_id, was_last_group, ended_links = 0, still_in = [], revoked_invitations = [] } = result;
-  return { user_id, revoked_invitations, was_last_group, ended_links, still_in };
+  const { user_id, was_last_group, ended_links = 0, still_in = [], revoked_invitations = [], manages } = result;
+  return { user_id, revoked_invitations, was_last_group, ended_links, still_in, manages };
 }
 
 function removalLines(groupId: string, removal: ReturnType<typeof removalOf>): string[] {

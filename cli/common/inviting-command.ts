@@ -7,6 +7,7 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { INVITATION_GROUPS_MAX, INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
 import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
+import { someOf } from '../../codec/tracker/following-text.ts';
 import type { ControlParams, ControlResult } from '../client/control-client.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { optionalArg } from '../input/arguments.ts';
@@ -70,6 +71,7 @@ export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operat
     this.note(
       `It brings in ${plural(uses, 'person', 'people')}, until ${formatTime(expires_at)}. They type: mt join <code>`,
     );
+    if (invitation.followed_by) this.note(`They also join the groups that follow: ${someOf(invitation.followed_by)}.`);
     if (url !== null) {
       this.note(`Or they open this in a browser${urlReachability(url) === 'private' ? ', on your network' : ''}:`);
       this.noteVerbatim(url);

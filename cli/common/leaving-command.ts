@@ -2,6 +2,8 @@
 // have, and prompt first.
 
 import * as Flags from '@oclif/core/flags';
+import type { Also } from '../../codec/tracker/following-api.ts';
+import { alsoLines } from '../../codec/tracker/following-text.ts';
 import { UNKNOWN_COPIES_SENTENCE } from '../../codec/tracker/loss-text.ts';
 import type { LossPreview } from '../../codec/tracker/losses.ts';
 import type { Answer, CommandName, Declared } from '../answers/answer-types.ts';
@@ -45,14 +47,17 @@ export abstract class LeavingCommand<N extends CommandName> extends BaseCommand<
       named = new Set(copies.map(({ path }) => path));
       this.#previewed = linesOf(preview, departure.user_id !== null, this.aboutLastCopies);
       const losses = [...otherLosses, ...this.#previewed];
-      if (losses.length === 0) return false;
-      await this.confirm(losses, question);
+      if (losses.length === 0) {
+        if (this.canAsk) await this.doubleCheck(alsoLines(preview), question);
+        return false;
+      }
+      await this.confirm([...losses, ...alsoLines(preview)], question);
     }
     return true;
   }
 
   /** Prints the result, and warns of unpublished files, and of last copies that the prompt did not show. */
-  protected printDeparture<J extends Answer<N> & LossPreview>(
+  protected printDeparture<J extends Answer<N> & LossPreview & { readonly also?: Also | undefined }>(
     result: Declared<J, N>,
     sentence: string,
     { isMember, yes }: { isMember: boolean; yes: boolean },
@@ -60,7 +65,7 @@ export abstract class LeavingCommand<N extends CommandName> extends BaseCommand<
     const { only_copies, unnamed, losses }: LossPreview = result;
     const lines = linesOf({ only_copies: only_copies ?? [], unnamed, losses }, isMember, this.aboutLastCopies);
     const isNew = lines.some((line) => !this.#previewed.includes(line));
-    this.done<J>(result, [sentence, ...(isNew ? lines : [])].join('\n'));
+    this.done<J>(result, [sentence, ...alsoLines(result), ...(isNew ? lines : [])].join('\n'));
     if (result.only_copies === null) this.warning(UNKNOWN_COPIES_SENTENCE, { isUrgent: true });
     else if (isNew && !yes && result.only_copies?.length && this.aboutLastCopies === null)
       this.warning(`${plural(result.only_copies.length, 'file')} had no other copy. The answer names each.`);

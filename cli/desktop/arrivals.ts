@@ -18,10 +18,11 @@ const LOOSE = 'loose ';
  * @param announced the previous call's list.
  */
 export function arrivalNotices(
-  { path, state, arrived, waiting, loose, renamed = [] }: TopFolderStatus,
+  { path, state, arrived, waiting, loose, renamed = [], is_arriving }: TopFolderStatus,
   announced: readonly string[],
 ): { due: string[]; announced: string[] } {
-  if (state !== 'ok') return { due: [], announced: [...announced] };
+  // Folders that arrive together are announced together, after the last one.
+  if (state !== 'ok' || is_arriving) return { due: [], announced: [...announced] };
 
   const top = basename(path!);
   // A daemon that has just started lists no waiting group yet, so only loose files are forgotten once they are gone.

@@ -17,7 +17,9 @@ const OFFER = 'To free the space, open mini-torrent and choose "Remove from this
 
 /** Announces the groups to which somebody has added the user. */
 export function takeAdditions(announced: AnnouncedKeys, groups: readonly OwnGroup[], nowMs: number): string[] {
-  const recent = announcementsOf(groups).filter((addition) => isRecent(addition, nowMs));
+  // The folders that come with a department have one notification for all (arrivals.ts).
+  const others = groups.filter(({ added, team, arrives_unasked }) => !(added?.through && team && arrives_unasked));
+  const recent = announcementsOf(others).filter((addition) => isRecent(addition, nowMs));
   return announced.takeNew(recent, ({ key }) => key).map(({ text }) => text);
 }
 

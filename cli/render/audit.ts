@@ -1,5 +1,7 @@
 // Formats the audit trail as sentences and as CSV, for `mt operator audit` and the pages.
+
 import type { AuditEvent } from '../../codec/control/audit-api.ts';
+import { departmentName } from '../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../codec/tracker/guest-text.ts';
 import { RULES_SINCE } from '../../codec/versions.ts';
 import { plural } from './numbers.ts';
@@ -93,6 +95,16 @@ const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
   },
   member_left: ({ user, group, isOwn, detail }) =>
     detail.store ? `ended the server's copy of ${group}` : isOwn ? `left ${group}` : `removed ${user} from ${group}`,
+  following_changed: ({ group, detail }) => {
+    const department = detail.value ?? departmentName(String(detail.via));
+    return detail.role
+      ? `made ${group} follow ${department}, with the role ${detail.role}`
+      : `stopped ${group} from following ${department}`;
+  },
+  member_kept: ({ user, group }) => `made ${user} a direct member of ${group}`,
+  member_excluded: ({ user, group }) => `excluded ${user} from ${group}`,
+  value_changed: ({ user, group, detail }) =>
+    `found that the sign-on provider ${detail.status === 'given' ? 'gives' : 'no longer gives'} ${user} the value of ${group}${detail.status === 'missing' ? ', which may have been renamed' : ''}`,
   owner_changed: ({ user, group }) => `made ${user} the owner of ${group}`,
   role_changed: ({ user, group, detail }) => `gave ${user} the role ${detail.role} in ${group}`,
   publisher_changed: ({ user, path }) => `made ${user} the publisher of ${path}`,
@@ -136,7 +148,8 @@ export function describeAudit(event: AuditEvent): string {
   const act = Object.hasOwn(ACTS, type)
     ? ACTS[type]!({ user, group, path, detail, isOwn: by !== null && by === event.user_id })
     : [type, user, group].filter(Boolean).join(' ');
-  return `${actorOf(event)} ${act}${detail.stolen ? ', because a computer was stolen' : ''}`;
+  const cause = detail.via && type !== 'following_changed' ? `, through ${departmentName(String(detail.via))}` : '';
+  return `${actorOf(event)} ${act}${cause}${detail.stolen ? ', because a computer was stolen' : ''}`;
 }
 
 function actorOf({ by, by_removed, type, detail }: AuditEvent): string {

@@ -1,6 +1,8 @@
 // Messages about invitations and about being added to a group, for the commands, the page and the desktop's
 // notifications. It is pure.
+import { groupBy } from '../../codec/maps.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
+import { departmentName } from '../../codec/tracker/following-text.ts';
 import type { Addition, OpenedInvitation } from '../../codec/tracker/people-api.ts';
 
 /**
@@ -8,6 +10,9 @@ import type { Addition, OpenedInvitation } from '../../codec/tracker/people-api.
  * dismissed.
  */
 const RECENT_MS = 30 * 24 * 3_600_000;
+
+/** More groups in one announcement are counted instead. */
+const NAMED_GROUPS_MAX = 3;
 
 interface GroupRow {
   readonly group_id: string;
@@ -25,15 +30,37 @@ export interface Announcement {
   readonly text: string;
 }
 
-/** Returns an announcement for each group to which somebody has added the user. */
+/**
+ * Returns an announcement for each group to which somebody has added the user, and one for all groups that have come
+ * through one department at one time.
+ */
 export function announcementsOf(groups: readonly GroupRow[]): Announcement[] {
-  return groups.flatMap(({ group_id, display_name, added }) => {
-    if (!added) return [];
+  const labelOf = (id: string): string => nameWithId(id, groups.find(({ group_id }) => group_id === id)?.display_name);
+  const indirect = groups.filter(({ added }) => added?.through !== undefined);
+  const together = [...groupBy(indirect, ({ added }) => `${added!.through}/${added!.at}/through`)].map(
+    ([key, rows]) => {
+      const { group_id: groupId, added } = rows[0]!;
+      const names =
+        rows.length > NAMED_GROUPS_MAX
+          ? `${rows.length} groups`
+          : listOfNames(rows.map(({ group_id }) => labelOf(group_id)));
+      return {
+        key,
+        groupId,
+        at: added!.at,
+        text: `You have joined ${names} through ${departmentName(added!.through!, labelOf)}.`,
+      };
+    },
+  );
+
+  const byName = groups.flatMap(({ group_id, display_name, added }) => {
+    if (!added || added.through) return [];
     const author =
       added.user_id === null ? 'The operator of the server' : nameWithId(added.user_id, added.display_name);
     const text = `${author} added you to ${nameWithId(group_id, display_name)}.`;
     return { key: `${group_id}/${added.at}`, groupId: group_id, at: added.at, text };
   });
+  return [...byName, ...together];
 }
 
 /** Reports whether an addition to a group is new enough to announce. */

@@ -16,9 +16,9 @@ export function accessMarksOf(access: Access): Record<(typeof ACCESS_MARKS)[numb
 }
 
 export function accessCsv(access: readonly Access[]): string {
-  const rows = access.map((row) => ({ ...row, ...accessMarksOf(row) }));
+  const rows = access.map((row) => ({ ...row, ...accessMarksOf(row), via: row.via?.join(' ') ?? null }));
   const names = ['user_id', 'display_name', 'group_id', 'group_name'] as const;
-  return csvTable([...names, 'role', ...ACCESS_MARKS, 'links', 'app_passwords'], rows);
+  return csvTable([...names, 'role', ...ACCESS_MARKS, 'links', 'app_passwords', 'via'], rows);
 }
 
 export function usageCsv(groups: readonly GroupUsage[]): string {

@@ -23,6 +23,7 @@ export function restoredAccessSteps(state: State, nowMs: number): string[] {
     `Every suspension and removal after ${time} is undone. These accounts can log in: ${listOf(active.filter(({ isLapsed }) => !isLapsed))}. To shut one out again: mt trackerd users suspend <user_id>`,
     "An account that was made a guest later sees every group's name again. To limit it: mt trackerd users guest <user_id>",
     'A group that was archived later is open again, and one that was reopened later is archived. To change that: mt archive_group <group_id> [--off]',
+    'A later change of what a group follows is undone. So is a later exclusion: a department can bring that person back. To see both: mt list_members <group_id>',
     withRole.length > 0 &&
       `These accounts are operators: ${listOf(withRole)}. If one had lost the role: mt trackerd users operator <user_id> --off`,
     invitations.length > 0 &&

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import * as v from 'valibot';
 import { type AdminApi, adminApi, type ProviderStatus } from '../../codec/cluster/admin-api.ts';
 import type { Refusal } from '../../codec/cluster/sign-on-checks.ts';
-import { requireId } from '../../codec/ids.ts';
+import { printable, requireId } from '../../codec/ids.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
 import { MINUTE_MS } from '../../codec/time.ts';
 import {
@@ -32,6 +32,7 @@ const SET_OPTIONS = {
   label: { type: 'string' },
   require: { type: 'string', multiple: true },
   scope: { type: 'string', multiple: true },
+  group: { type: 'string', multiple: true },
   env: { type: 'string' },
   'same-subjects': { type: 'boolean' },
 } as const;
@@ -59,9 +60,9 @@ export const sso: Subcommand = {
   verbs: {
     set: {
       usage:
-        '--issuer URL --client-id ID --secret-stdin [--label TEXT] [--require CLAIM=VALUE]… [--scope NAME]… [--env FILE] [--same-subjects]',
+        '--issuer URL --client-id ID --secret-stdin [--label TEXT] [--require CLAIM=VALUE]… [--scope NAME]… [--group GROUP=CLAIM=VALUE]… [--env FILE] [--same-subjects]',
       summary:
-        'Tests the settings at the provider, and stores them. Omitted options stay. --label names the provider on the page. --require admits only people who have that claim; if it is repeated, all must hold. --scope requests a further scope. --env names a file with HTTPS_PROXY, NO_PROXY, or a private authority as RESTIC_CACERT. "" removes any of these three. With linked accounts, another issuer or client needs --same-subjects: your word that everybody keeps their subject.',
+        'Tests the settings at the provider, and stores them. Omitted options stay. --label names the provider on the page. --require admits only people who have that claim; if it is repeated, all must hold. --scope requests a further scope. --env names a file with HTTPS_PROXY, NO_PROXY, or a private authority as RESTIC_CACERT. "" removes any of these three. --group makes a group follow a value of a required claim: whoever has the value is a member, and leaves with it. GROUP= stops that, and the people stay. With linked accounts, another issuer or client needs --same-subjects: your word that everybody keeps their subject.',
     },
     status: {
       usage: '',
@@ -107,6 +108,7 @@ async function readSettings(flags: Flags): Promise<Params<AdminApi, 'sso_set'>> 
     label: flags.label === undefined ? undefined : parseDisplayName(flags.label),
     requirements: flags.require && parseRequirements(flags.require),
     added_scopes: flags.scope && parseScopes(flags.scope),
+    groups: flags.group?.map(parseGroup),
     route: flags.env === '' ? {} : flags.env && readRoute(flags.env),
     same_subjects: flags['same-subjects'] === true,
   };
@@ -128,6 +130,13 @@ function parseRequirements(options: readonly string[]): Requirement[] {
     if (claim === undefined || value === undefined) throw usage('--require takes CLAIM=VALUE, such as groups=staff');
     return { claim, value };
   });
+}
+
+function parseGroup(option: string): { group_id: string; value: Requirement | null } {
+  const [, group, claim, value] = /^([^=]+)=(?:([^=]+)=(.+))?$/.exec(option) ?? [];
+  if (group === undefined)
+    throw usage('--group takes GROUP=CLAIM=VALUE, such as sales=groups=sales, or GROUP= to stop');
+  return { group_id: requireId('group', group), value: claim && value ? { claim, value } : null };
 }
 
 /** Providers' manuals list scopes with spaces or commas, so one option may have several. */
@@ -179,6 +188,8 @@ async function status(cluster: AdminConnection): Promise<Output> {
     ...describeStanding(account, problems.get(account.user_id)),
   ]);
   if (rows.length > 0) lines.push('', formatColumns(['user', 'state', 'linked to', 'deadline', 'note'], rows));
+  if (provider.groups.length > 0)
+    lines.push('', formatColumns(['group', 'follows', 'people', 'note'], provider.groups.map(describeGroup)));
   if (provider.refusals.length > 0)
     lines.push(
       '',
@@ -210,6 +221,13 @@ function describeStanding(standing: SignOnStatus, problem = 'no refresh token'):
   if (lapse) return ['', `since ${utcTextOf(lapse.at)}: ${LAPSES[lapse.reason]}`];
   const note = state === 'linked' && !is_checked ? `not checked: ${problem}` : '';
   return [deadline === null ? 'none' : utcTextOf(deadline), note];
+}
+
+function describeGroup({ group_id, value, people, missing, unlinked }: ProviderStatus['groups'][number]): string[] {
+  const notes: string[] = [];
+  if (missing.length > 0) notes.push(`stay without the value: ${missing.join(', ')}`);
+  if (unlinked.length > 0) notes.push(`unlinked, so not checked: ${unlinked.join(', ')}`);
+  return [group_id, printable(value), `${people}`, notes.join('; ')];
 }
 
 function describeRefusal({ at, during, user_id, problem }: Refusal): string[] {

@@ -8,7 +8,9 @@ import { MtError } from '../../codec/errors.ts';
 import { printable, requireId, requirePassword } from '../../codec/ids.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
 import { authenticatorReminder, removalLines, suspensionLines } from '../../codec/tracker/departure-text.ts';
+import { alsoLines } from '../../codec/tracker/following-text.ts';
 import { guestChangeLine, guestNames, withGuestMark } from '../../codec/tracker/guest-text.ts';
+import { lossLines } from '../../codec/tracker/loss-text.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { utcTextOf } from '../state/model/clock.ts';
@@ -68,8 +70,11 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
   },
 
   async guest({ user_id, flags, call }) {
-    await call('set_guest', { user_id, on: !flags.off });
-    return [{ guest: !flags.off }, [guestChangeLine(user_id, !flags.off)]];
+    const plan = await call('set_guest', { user_id, on: !flags.off });
+    return [
+      { guest: !flags.off, ...plan },
+      [guestChangeLine(user_id, !flags.off), ...alsoLines(plan), ...lossLines(plan)],
+    ];
   },
 
   async suspend({ user_id, call }) {

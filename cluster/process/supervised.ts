@@ -13,7 +13,7 @@ import { UNDO_DAYS_MAX } from '../../codec/undo-period.ts';
 import { ServerHealth } from '../node/server/server-health.ts';
 import type { TrackerConfig } from '../node/tracker.ts';
 import { isSuspended } from '../state/access/operator.ts';
-import { refusedTokensWarningOf } from '../state/access/sign-on.ts';
+import { missingValuesWarningOf, refusedTokensWarningOf } from '../state/access/sign-on.ts';
 import type { StateEvent } from '../state/log/types.ts';
 import { elapsedAfter } from '../state/model/clock.ts';
 import type { State } from '../state/model/state.ts';
@@ -31,6 +31,7 @@ const REPORTED_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'lapse_ended',
   'user_removed',
   'group_created',
+  'value_changed',
   'group_ended',
   'storing_changed',
   'logged_in',
@@ -127,11 +128,11 @@ export function historyWarningOf(state: State): string | null {
   return `The history of ${names.join(', ')} has reached its quota, so the oldest versions leave before the undo period ends. To raise it: mt trackerd limits --history-per-group SIZE`;
 }
 
-/** Returns the warning that the sign-on provider has failed for an hour, or refuses every token, or null. */
+/** Returns the warning that the sign-on provider has failed for an hour, refuses every token or lacks a value. */
 export function signOnWarningOf(state: State, nowMs: number): string | null {
   const outage = state.signOn.provider?.outage;
   if (!outage || elapsedAfter(state, nowMs - state.now) - outage.since < HOUR_MS) {
-    const refused = refusedTokensWarningOf(state);
+    const refused = refusedTokensWarningOf(state) ?? missingValuesWarningOf(state);
     return refused && `${refused}. To see the accounts and the cause: mt trackerd sso status`;
   }
   return `Nobody can sign on, and people who leave are not logged out. Everybody else goes on syncing. ${outage.problem}. To see the settings: mt trackerd sso status`;

@@ -26,6 +26,7 @@ import { clusterRules } from './rules/cluster/cluster.ts';
 import { operatorRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
 import { providerRules } from './rules/cluster/provider.ts';
+import { providerValueRules } from './rules/cluster/provider-values.ts';
 import { commitRules } from './rules/files/commit.ts';
 import { copyReportRules } from './rules/files/copy-reports.ts';
 import { downloadEvictionRules } from './rules/files/download-evictions.ts';
@@ -45,6 +46,8 @@ import { spoolRules } from './rules/gateway/spools.ts';
 import { additionRules } from './rules/groups/additions.ts';
 import { archivingRules } from './rules/groups/archiving.ts';
 import { computerRules } from './rules/groups/computers.ts';
+import { followDepartments, withFollowers } from './rules/groups/following.ts';
+import { followingRules } from './rules/groups/following-commands.ts';
 import { groupRules } from './rules/groups/groups.ts';
 import { recordHistoryEvents } from './rules/groups/history.ts';
 import { ignoreRules } from './rules/groups/ignore-rules.ts';
@@ -61,7 +64,9 @@ const RULES: Rules = {
   ...loginCodeRules,
   ...signOnRules,
   ...providerRules,
+  ...providerValueRules,
   ...groupRules,
+  ...followingRules,
   ...additionRules,
   ...displayNameRules,
   ...computerRules,
@@ -134,8 +139,11 @@ function applyCommand(state: State, command: Command): Applied {
     return result(tx, admission.reply, admission.repeated);
 
   const retiredName = retiringComputerName(state, command);
-  const reply = run(tx, command);
+  let reply = run(tx, command);
   if (reply.ok) {
+    // First, so that the steps below also see the people who leave a group with their department.
+    followDepartments(tx);
+    reply = withFollowers(tx, command, reply);
     // Any command may have taken away the right, or moved the path, that a link or an app password depends on.
     revokeUnauthorizedLinks(tx);
     runJobs(tx, command.type === 'expire');

@@ -8,6 +8,7 @@ import {
   linkMakersSchema,
   linkModeSchema,
 } from '../../codec/tracker/link-api.ts';
+import { roleSchema } from '../../codec/tracker/lock-api.ts';
 import { LAPSE_REASONS, providerSchema, UNCONFIRMED_KINDS } from '../../codec/tracker/sign-on-api.ts';
 import { folderModeSchema, folderStateSchema } from '../../codec/tracker/tree-rpc.ts';
 import { AppPassword } from './model/app-passwords.ts';
@@ -26,6 +27,7 @@ import {
   Member,
   Session,
   TABLE,
+  TIES,
   User,
 } from './model/records.ts';
 import { Authenticator, LoginCode } from './model/second-factors.ts';
@@ -179,11 +181,14 @@ export const RECORD_LOADERS: readonly Loader[] = [
   extendedLoader(
     TABLE.member,
     ['text', 'text', 'count'],
-    ['flag', 'flag', 'text', 'count', 'flag'],
-    (resolver, [, group, user, joined, isReader, isAdmin, by, at, isTrusted]) => {
+    ['flag', 'flag', 'text', 'count', 'flag', 'flag', 'text', 'text', 'flag'],
+    (resolver, [, group, user, joined, isReader, isAdmin, by, at, isTrusted, ...later]) => {
+      const [wasAdded = by !== undefined, through = '', tie = 'direct', hasOwnRole = false] = later;
       const role = isAdmin ? 'admin' : isReader ? 'reader' : 'member';
       const member = new Member(resolver.group(group), resolver.user(user), joined, role);
-      if (by !== undefined) member.added = { by, at, isTrusted };
+      if (wasAdded) member.added = { by, at, isTrusted, ...(through !== '' && { through }) };
+      member.tie = oneOf(TIES, tie);
+      member.hasOwnRole = hasOwnRole;
       resolver.state.addMember(member);
     },
   ),
@@ -327,6 +332,20 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(TABLE.watchMarks, ['text', 'text'], (resolver, [, group, user]) =>
     resolver.state.addWatchMarks(resolver.group(group), resolver.user(user)),
+  ),
+  loader(TABLE.following, ['text', 'text', 'text', 'text', 'text'], (resolver, [, group, source, claim, value, role]) =>
+    resolver.state.followings.set({
+      group: resolver.group(group),
+      source: source === '' ? null : resolver.group(source),
+      value: source === '' ? { claim, value } : null,
+      role: oneOf(roleSchema.options, role),
+    }),
+  ),
+  loader(TABLE.groupExclusion, ['text', 'text'], (resolver, [, group, user]) =>
+    resolver.state.followings.setExcluded(resolver.group(group), resolver.user(user), true),
+  ),
+  loader(TABLE.claimValue, ['text', 'text', 'flag'], (resolver, [, group, user, isMissing]) =>
+    resolver.state.followings.setValue(resolver.group(group), resolver.user(user), isMissing ? 'missing' : 'given'),
   ),
   loader(TABLE.keeper, ['text', 'text', 'text'], (resolver, [, group, user, fingerprint]) =>
     addKeeper(resolver.state, resolver.group(group), resolver.daemon(user, fingerprint)),

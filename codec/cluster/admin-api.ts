@@ -6,6 +6,8 @@ import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { auditDaysSchema } from '../tracker/audit-rpc.ts';
+import { FOLLOWERS_MAX } from '../tracker/following-api.ts';
+import { guestPlanSchema } from '../tracker/following-rpc.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
 import { pageEntries } from '../tracker/method.ts';
 import { removalPlanSchema, resetEntries, suspensionPlanSchema } from '../tracker/operator-rpc.ts';
@@ -90,6 +92,11 @@ const providerChangesSchema = v.partial(
     ...v.pick(providerSchema, ['issuer', 'client_id', 'secret', 'label']).entries,
     requirements: v.pipe(v.array(requirementSchema), v.maxLength(REQUIREMENTS_MAX)),
     added_scopes: v.pipe(v.array(scopeSchema), v.maxLength(REQUIREMENTS_MAX)),
+    /** The values that these groups follow from now on. Null stops that. Other groups keep theirs. */
+    groups: v.pipe(
+      v.array(v.strictObject({ group_id: idSchema, value: v.nullable(requirementSchema) })),
+      v.maxLength(FOLLOWERS_MAX),
+    ),
     route: v.pick(providerSchema, ['authority', 'proxy', 'no_proxy']),
   }),
 );
@@ -109,6 +116,19 @@ const providerStatusSchema = v.strictObject({
   redirect: v.nullable(v.string()),
   problem: v.nullable(v.string()),
   unconfirmed: v.array(v.strictObject({ user_id: idSchema, ...unconfirmedSchema.entries })),
+  /**
+   * The groups that follow a value, with the number of accounts that have it. Of those, `missing` have lost the value
+   * and stay, since it may have been renamed. `unlinked` keep it until they sign on again.
+   */
+  groups: v.array(
+    v.strictObject({
+      group_id: idSchema,
+      value: v.string(),
+      people: countSchema,
+      missing: v.array(idSchema),
+      unlinked: v.array(idSchema),
+    }),
+  ),
   /** The newest comes first. */
   refusals: v.array(refusalSchema),
 });
@@ -217,7 +237,7 @@ export const adminApi = {
     result: v.strictObject({ app: v.boolean(), login_code: v.optional(issuedCodeSchema) }),
   },
   /** Makes an account a guest, or a full account. */
-  set_guest: { params: v.strictObject({ user_id: idSchema, on: v.boolean() }), result: v.strictObject({}) },
+  set_guest: { params: v.strictObject({ user_id: idSchema, on: v.boolean() }), result: guestPlanSchema },
   suspend_user: { params: v.strictObject({ user_id: idSchema }), result: suspensionPlanSchema },
   resume_user: { params: v.strictObject({ user_id: idSchema }), result: admittedSchema },
   reset_password: {

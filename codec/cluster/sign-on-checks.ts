@@ -2,7 +2,7 @@
 // tracker-channel.ts.
 import * as v from 'valibot';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
-import { providerProblemSchema } from '../tracker/sign-on-api.ts';
+import { providerProblemSchema, requirementSchema } from '../tracker/sign-on-api.ts';
 
 /**
  * Why a sign-on or a check has not succeeded. The provider has `refused` it; a required claim is missing, is different,
@@ -30,10 +30,17 @@ export const signOnCheckMethod = {
 };
 export type CheckOutcome = v.InferOutput<typeof signOnCheckMethod.result>;
 
-/** Uses a refresh token once, and draws no conclusion. `confirmed_at` is the token's last success, in Unix ms. */
+/**
+ * Uses a refresh token once, and draws no conclusion. `confirmed_at` is the token's last success, in Unix ms.
+ * `has_value` says whether the account has `value`, and is absent if the provider has not said.
+ */
 export const tokenUseMethod = {
-  params: v.strictObject({ user_id: idSchema, token_id: tokenSchema }),
-  result: v.strictObject({ fault: v.nullable(v.strictObject(fault)), confirmed_at: countSchema }),
+  params: v.strictObject({ user_id: idSchema, token_id: tokenSchema, value: v.optional(requirementSchema) }),
+  result: v.strictObject({
+    fault: v.nullable(v.strictObject(fault)),
+    confirmed_at: countSchema,
+    has_value: v.optional(v.boolean()),
+  }),
 };
 export type TokenOfUser = v.InferOutput<typeof tokenUseMethod.params>;
 export type TokenUse = v.InferOutput<typeof tokenUseMethod.result>;

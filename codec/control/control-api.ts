@@ -30,6 +30,7 @@ import { directoryOutcomeFields, placementFields, publicationEventSchema, source
 import { driveApi } from './drive-api.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
+import { followingControl } from './following-control.ts';
 import { createdInvitationSchema, invitationEntries } from './invitation-api.ts';
 import { keepApi } from './keep-api.ts';
 import { leavingApi } from './leaving-api.ts';
@@ -263,6 +264,7 @@ export const controlApi = {
   ...appPasswordApi,
   ...leavingApi,
   ...peopleControl,
+  ...followingControl,
 
   /** Shares a file. Streams the hashing progress, and responds once the trackers have recorded the file. */
   upload_file: {

@@ -24,6 +24,8 @@ export const createdInvitationSchema = v.strictObject({
   guest: isGuestSchema,
   uses: countSchema,
   expires_at: countSchema,
+  /** The groups that follow those of the invitation, and to which it admits too. Absent if there are none. */
+  followed_by: v.optional(v.array(idSchema)),
   /** The trackers are reachable only from this computer, so the code works only here. */
   here_only: v.optional(v.boolean()),
   /** The addresses in the code that others would dial, if this daemon reaches none of them. */

@@ -1,7 +1,9 @@
 // The control API for leaving a group, and for ending a folder that receives it. Part of control-api.ts.
+
 import * as v from 'valibot';
 import { idSchema } from '../ids.ts';
 import { onlyCopySchema } from '../tracker/computer-rpc.ts';
+import { alsoField } from '../tracker/following-api.ts';
 import { groupFields, removalsEntries, removedEntries } from '../tracker/logged-commands.ts';
 import { lossesField, unpublishedFields, unpublishedSchema } from '../tracker/losses.ts';
 import { otherLeaversField, userIdsSchema } from '../tracker/members-api.ts';
@@ -11,6 +13,8 @@ import { change, pathSchema, read, yesField } from './control-method.ts';
 
 /** The current files that only the leaving computers have. null: the trackers could not determine them. */
 const onlyCopiesFields = { only_copies: v.nullable(v.array(onlyCopySchema)), unnamed, ...lossesField };
+/** A member's departure also covers the groups that follow this one. */
+const memberDepartureFields = { ...onlyCopiesFields, ...alsoField };
 /** A departure of this computer also names what its folders have not published. */
 const ownDepartureFields = { ...onlyCopiesFields, ...unpublishedFields };
 
@@ -22,7 +26,7 @@ export const leavingApi = {
    */
   list_last_copies: read(
     { ...groupFields, user_id: v.nullable(idSchema), ...otherLeaversField },
-    v.strictObject(ownDepartureFields),
+    v.strictObject({ ...ownDepartureFields, ...alsoField }),
   ),
   /** Scans this computer's folders, and lists what they have not published. A null `group_id` or `path` means all. */
   list_unpublished: read({ group_id: v.nullable(idSchema), path: v.nullable(pathSchema) }, unpublishedSchema),
@@ -40,14 +44,14 @@ export const leavingApi = {
   delete_leftover: change(groupFields),
   remove_member: change(
     { ...groupFields, user_id: idSchema },
-    v.strictObject({ ...onlyCopiesFields, ...removedEntries }),
+    v.strictObject({ ...memberDepartureFields, ...removedEntries }),
   ),
   remove_members: change(
     { ...groupFields, user_ids: v.pipe(userIdsSchema, v.nonEmpty()) },
-    v.strictObject({ ...onlyCopiesFields, ...removalsEntries }),
+    v.strictObject({ ...memberDepartureFields, ...removalsEntries }),
   ),
   /** Without `yes`, this and the following fail with NEEDS_ATTENTION if the group would end or lose something. */
-  leave_group: change({ ...groupFields, ...yesField }, v.strictObject(ownDepartureFields)),
+  leave_group: change({ ...groupFields, ...yesField }, v.strictObject({ ...ownDepartureFields, ...alsoField })),
   unsync: change(
     { ...groupFields, ...yesField },
     v.strictObject({ ...groupFields, path: v.string(), ...ownDepartureFields }),

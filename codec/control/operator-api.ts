@@ -5,6 +5,7 @@ import { idSchema, passwordSchema } from '../ids.ts';
 import { archivingEntries, archivingReportSchema } from '../tracker/archiving-api.ts';
 import { auditFilterEntries } from '../tracker/audit-rpc.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
+import { guestPlanSchema } from '../tracker/following-rpc.ts';
 import { healthSchema } from '../tracker/health.ts';
 import { linkIdSchema, logoSchema } from '../tracker/link-api.ts';
 import { grantedRoleSchema } from '../tracker/logged-commands.ts';
@@ -28,7 +29,7 @@ import {
   substringFilterFields,
   suspensionPlanSchema,
 } from '../tracker/operator-rpc.ts';
-import { addedSchema } from '../tracker/people-api.ts';
+import { addedOneSchema, addingEntries } from '../tracker/people-api.ts';
 import { groupStoreStatusSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import { auditEventSchema } from './audit-api.ts';
@@ -85,16 +86,24 @@ export const operatorApi = {
   /** Adds a user to a group. With `role`, it also changes an existing member's role. */
   operator_add_member: change(
     { group_id: idSchema, ...userFields, role: v.optional(grantedRoleSchema), ...withOtp },
-    v.strictObject({ group_id: idSchema, ...userFields, role: grantedRoleSchema, ...addedSchema.entries }),
+    v.strictObject({ group_id: idSchema, ...userFields, role: grantedRoleSchema, ...addedOneSchema.entries }),
   ),
   /** Adds several users to a group, or none of them. */
   operator_add_members: change({ ...namedAdditionsEntries, ...withOtp }, additionsSchema),
+  /** Makes a user a direct member for good. `role` is for a newcomer. */
+  operator_keep_member: change(
+    { ...addingEntries, ...withOtp },
+    v.strictObject({ ...addedOneSchema.entries, role: addingEntries.role }),
+  ),
   operator_invite: change({ ...invitationEntries, ...withOtp }, createdInvitationSchema),
   operator_invite_guest: change({ ...invitationEntries, ...withOtp }, createdInvitationSchema),
-  /** Makes an account a guest, or a full account. Only the latter needs a code. */
+  /**
+   * Makes an account a guest, or a full account. Only the latter needs a code. A guest leaves the groups in which it is
+   * an indirect member, and that needs `yes` if they lose files.
+   */
   operator_guest: change(
-    { ...userFields, on: v.boolean(), ...withOtp },
-    v.strictObject({ ...userFields, guest: v.boolean() }),
+    { ...userFields, on: v.boolean(), ...planned, ...withOtp },
+    v.strictObject({ ...userFields, guest: v.boolean(), ...guestPlanSchema.entries }),
   ),
   operator_store: change(
     { group_id: idSchema, ...withOtp },

@@ -44,6 +44,8 @@ const topFolderSchema = v.strictObject({
   folders: rowsOf({ ...groupFields, path: v.string() }),
   /** The folders whose rename this daemon has followed since it started. Absent if none. */
   renamed: v.optional(rowsOf({ ...groupFields, from: v.string(), path: v.string() })),
+  /** Present while further folders are being created. */
+  is_arriving: v.optional(v.literal(true)),
   /** The directories that still sync in an earlier top folder. Absent if none. */
   left_behind: v.optional(v.array(v.string())),
   /** The first names in the top folder that belong to no folder, and so do not sync. */

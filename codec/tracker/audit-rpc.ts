@@ -11,6 +11,9 @@
 //   invitation_made     `uses`, `role` and `for_guests`.
 //   user_created,       `invitation_id` and `invited_by`, if an invitation was used. Its maker is then `by` of
 //   member_joined       `member_joined`.
+//   member_joined,      `via`, if a department has caused the change: its id, or `@provider`.
+//   member_left,
+//   role_changed
 //   restored            `restored_to`: the time of the backup's last change. Later rows were lost with the restore.
 //   downloaded          `kind` (browser, app or link), `link_id`, `path` and `count`. There is one row for each
 //                       credential, file and hour, with the first address.

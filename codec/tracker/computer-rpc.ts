@@ -6,6 +6,7 @@ import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fingerprintSchema, idSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { appPasswordRowSchema } from './app-rpc.ts';
+import { alsoField } from './following-api.ts';
 import { lossesField, missingContentsField } from './losses.ts';
 import { otherLeaversField } from './members-api.ts';
 import { listing, query } from './method.ts';
@@ -57,11 +58,12 @@ export const computerReads = {
   ),
   /**
    * The current files that only this computer has or, with `fingerprint` null, only the member's
-   * computers. A folder that is missing has no copy.
+   * computers. A folder that is missing has no copy. A member's listing goes on with the groups that they leave with
+   * this one. `unnamed` counts the files of those groups that the caller may not see.
    */
   list_last_copies: listing(
     { group_id: idSchema, user_id: idSchema, fingerprint: v.nullable(fingerprintSchema), ...otherLeaversField },
-    { files: v.array(onlyCopySchema), ...lossesField },
+    { files: v.array(onlyCopySchema), unnamed: v.optional(countSchema), ...lossesField, ...alsoField },
   ),
   /** Previews what a group loses without the store. */
   plan_store_off: query({ group_id: idSchema, ...missingContentsField }, storeCopiesSchema.entries),

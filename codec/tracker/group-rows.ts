@@ -4,6 +4,7 @@
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
 import { isArchivedSchema } from './archiving-api.ts';
+import { followingFields, viaField } from './following-api.ts';
 import { additionSchema, isGuestSchema, optionalName } from './people-api.ts';
 import { groupStoreStatusSchema, storeProblemSchema } from './store-api.ts';
 
@@ -40,6 +41,7 @@ export const memberEntries = {
   suspended: v.optional(v.literal(true)),
   lapsed: v.optional(v.literal(true)),
   display_name: optionalName,
+  ...viaField,
 };
 
 /** The group's own fields in a listing of its members. */
@@ -51,6 +53,7 @@ export const groupSettingEntries = {
   is_team: v.optional(v.boolean()),
   /** The store has left the group, but its directory for the group may remain. */
   was_stored: v.optional(v.literal(true)),
+  ...followingFields,
 };
 
 export const joinRequestEntries = { user_id: idSchema, at: countSchema, display_name: optionalName };

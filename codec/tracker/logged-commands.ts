@@ -28,12 +28,19 @@ import { archivingEntries, archivingReportSchema } from './archiving-api.ts';
 import { copiesSchema, reportEntries, reportResultSchema } from './copy-reports.ts';
 import { entryEditsSchema } from './entry-edits.ts';
 import { hashedCodeSchema } from './factor-rpc.ts';
+import {
+  followEntries,
+  followResultEntries,
+  managedField,
+  unfollowEntries,
+  unfollowResultEntries,
+} from './following-api.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, logoSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
 import { lockRowSchema, lockTtlSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
 import { additionsEntries, additionsSchema, namedAdditionsEntries, userIdsSchema } from './members-api.ts';
 import {
-  addedSchema,
+  addedOneSchema,
   addingEntries,
   displayNameSchema,
   furtherGroupsSchema,
@@ -71,6 +78,7 @@ export const stillIn = { still_in: v.optional(v.array(idSchema)) };
 export const removedEntries = {
   ...lastGroup,
   ...stillIn,
+  ...managedField,
   ended_links: v.optional(countSchema),
   revoked_invitations: invitationEffectsSchema.entries.revoked_invitations,
 };
@@ -126,12 +134,26 @@ const invitationEntries = {
   reader: since(RULES_SINCE.trees, v.optional(v.literal(true))),
   further_groups: since(RULES_SINCE.displayNames, v.optional(furtherGroupsSchema)),
 };
-const invitedSchema = v.strictObject({ expires_at: countSchema });
+/** `followed_by`: the first groups that follow the invitation's groups. Absent if there are none. */
+const invitedSchema = v.strictObject({ expires_at: countSchema, followed_by: v.optional(v.array(idSchema)) });
 /** A guest's invitation is a command of its own, since a program that ignored a field would grant a full account. */
 const guestInvitation = command(
   { ...invitationEntries, ...groupFields },
   { since: RULES_SINCE.guests, result: invitedSchema },
 );
+
+const ofFollowing = { since: RULES_SINCE.following };
+/** Makes a group follow another, or changes the role that the following gives. */
+const following = command(followEntries, { ...ofFollowing, result: v.strictObject(followResultEntries) });
+const unfollowing = command(
+  { ...unfollowEntries, ...lastCopies },
+  { ...ofFollowing, result: v.strictObject(unfollowResultEntries) },
+);
+/** Makes somebody a direct member for good, whom no department removes. `role` is for a newcomer. */
+const keeping = command(addingEntries, {
+  ...ofFollowing,
+  result: v.strictObject({ ...addedOneSchema.entries, role: addingEntries.role }),
+});
 
 /** The commands that users issue with `mt`. */
 export const userCommands = {
@@ -162,9 +184,10 @@ export const userCommands = {
   archive_group: command(archivingEntries, { since: RULES_SINCE.archiving, result: archivingReportSchema }),
   join_group: command(groupFields),
   /** Makes an existing account a member at once. */
-  add_member: command(addingEntries, { since: RULES_SINCE.displayNames, result: addedSchema }),
+  add_member: command(addingEntries, { since: RULES_SINCE.displayNames, result: addedOneSchema }),
   /** Adds several accounts, or none if one of them is refused. */
   add_members: command(additionsEntries, { since: RULES_SINCE.severalMembers, result: additionsSchema }),
+  keep_member: keeping,
   /** Sets the display name of the user, or of a group that the user manages. */
   set_display_name: command(namingEntries, { since: RULES_SINCE.displayNames }),
   accept_request: command(memberFields),
@@ -213,6 +236,8 @@ const daemonCommands = {
     { ...groupFields, user_ids: userIdsSchema, ...lastCopies },
     { since: RULES_SINCE.severalMembers, result: v.strictObject(removalsEntries) },
   ),
+  follow_group: following,
+  unfollow_group: unfollowing,
   create_snapshot: command({ ...groupFields, name: idSchema }, { since: RULES_SINCE.rewind }),
   /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
   edit_tree: command(
@@ -335,9 +360,12 @@ const operatorCommands = {
   /** With `role` null it adds a member, and refuses one who is in the group already. */
   operator_add_member: command(
     { ...memberFields, role: v.nullable(grantedRoleSchema) },
-    { ...ofOperator, result: addedSchema },
+    { ...ofOperator, result: addedOneSchema },
   ),
   operator_add_members: command(namedAdditionsEntries, { since: RULES_SINCE.severalMembers, result: additionsSchema }),
+  operator_follow_group: following,
+  operator_unfollow_group: unfollowing,
+  operator_keep_member: keeping,
   operator_invite: command(invitationEntries, { ...ofOperator, result: invitedSchema }),
   operator_invite_guest: guestInvitation,
   operator_guest: command({ ...ofUser, on: v.boolean() }, { since: RULES_SINCE.guests }),

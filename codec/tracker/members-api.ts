@@ -1,6 +1,8 @@
 // The schemas for adding or removing several members in one command, which the log and both APIs share.
+
 import * as v from 'valibot';
 import { idSchema, rowsOf } from '../ids.ts';
+import { alsoField } from './following-api.ts';
 import { addedRoleSchema, addedSchema } from './people-api.ts';
 
 /** The most people that one command adds or removes. It bounds the work of a log entry, and its stored reply. */
@@ -26,6 +28,9 @@ export const additionsSchema = v.strictObject({
   /** The other group's suspended and lapsed accounts, who have probably left the firm. Absent if there are none. */
   omitted_suspended: v.optional(v.array(idSchema)),
   omitted_lapsed: v.optional(v.array(idSchema)),
+  /** Its people who are excluded from this group. Absent if there are none. */
+  omitted_excluded: v.optional(v.array(idSchema)),
+  ...alsoField,
 });
 /** Whom a command has added to a group, and whom not. */
 export type Additions = v.InferOutput<typeof additionsSchema>;

@@ -2,6 +2,7 @@
 
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
+import { viaField } from './following-api.ts';
 import { memberRoleSchema } from './lock-api.ts';
 import { listing } from './method.ts';
 import { displayNameFields, isGuestSchema } from './people-api.ts';
@@ -38,6 +39,7 @@ const accessSchema = v.strictObject({
   group_id: v.nullable(idSchema),
   group_name: displayNameFields.display_name,
   role: v.nullable(memberRoleSchema),
+  ...viaField,
   links: countSchema,
   app_passwords: countSchema,
 });

@@ -8,6 +8,7 @@ import type { Api } from '../wire/rpc.ts';
 import { isArchivedSchema } from './archiving-api.ts';
 import { computerSchema, onlyCopySchema } from './computer-rpc.ts';
 import { hashedCodeSchema, otpSchema } from './factor-rpc.ts';
+import { alsoField, followsField, managedField } from './following-api.ts';
 import { healthSchema } from './health.ts';
 import { linkIdSchema } from './link-api.ts';
 import { lossesField } from './losses.ts';
@@ -58,6 +59,7 @@ export const groupRowSchema = v.strictObject({
   stored: v.nullable(groupStoreStatusSchema),
   store_problem: v.optional(storeProblemSchema),
   archived: isArchivedSchema,
+  ...followsField,
   /** How many of its current files the server has. Null without `mt server` and without a store. */
   on_server: v.nullable(v.picklist(['all', 'part', 'none'])),
 });
@@ -120,6 +122,8 @@ export const leavingPlanSchema = v.strictObject({
   ...onlyCopies,
   ended_links: countSchema,
   still_in: v.array(idSchema),
+  ...alsoField,
+  ...managedField,
   ...invitationEffectsSchema.entries,
 });
 export type LeavingPlan = v.InferOutput<typeof leavingPlanSchema>;

@@ -6,6 +6,7 @@ import { countSchema, idSchema, rowsOf } from '../ids.ts';
 import { INVITATION_GROUPS_MAX } from '../limits.ts';
 import { DISPLAY_NAME_LENGTH_MAX, type DisplayName, displayNameProblem } from '../text/display-name.ts';
 import { isArchivedSchema } from './archiving-api.ts';
+import { alsoField, departmentSchema } from './following-api.ts';
 import { isStoreSchema } from './store-api.ts';
 
 /**
@@ -53,9 +54,17 @@ export const addingEntries = { group_id: idSchema, user_id: idSchema, role: adde
 export const OLDER_COMPUTERS_MAX = 10;
 /** The result of an addition. Since rules 8 it names the user's computers with a release before 0.8.0, if any. */
 export const addedSchema = v.strictObject({ older_computers: v.optional(v.array(v.string())), guest: isGuestSchema });
+/** The result of a command that adds one person. */
+export const addedOneSchema = v.strictObject({ ...addedSchema.entries, ...alsoField });
 
 /** Who added the user to a group directly, and when in Unix ms. `user_id` is null for the cluster admin. */
-export const additionSchema = v.strictObject({ user_id: v.nullable(idSchema), ...displayNameFields, at: countSchema });
+export const additionSchema = v.strictObject({
+  user_id: v.nullable(idSchema),
+  ...displayNameFields,
+  at: countSchema,
+  /** The department through which the user has come. `user_id` is then the group's owner at that time. */
+  through: v.optional(departmentSchema),
+});
 export type Addition = v.InferOutput<typeof additionSchema>;
 
 export const ownGroupSchema = v.strictObject({

@@ -28,6 +28,7 @@ import { computerReads } from './computer-rpc.ts';
 import { factorMethods, hashedCodeSchema, loggedInEntries, loginEntries } from './factor-rpc.ts';
 import { fetchHintReads } from './fetch-hints.ts';
 import { copyReads, fileListing, versionReads } from './file-reads.ts';
+import { followingReads } from './following-rpc.ts';
 import { checkHoldersMethod, gatewayMethods } from './gateway-rpc.ts';
 import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from './group-rows.ts';
 import { lockRowSchema } from './lock-api.ts';
@@ -205,6 +206,7 @@ export const trackerApi = {
   ...purgeReads,
   ...versionPurgeReads,
   ...peopleReads,
+  ...followingReads,
 
   list_groups: listing({}, { groups: v.array(groupRowSchema) }),
   list_members: listing(groupFields, {

@@ -15,6 +15,7 @@ import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 import { isDiskFull, stateError } from '../base/system/disk-error.ts';
 import { accountHandlers } from './accounts/accounts.ts';
 import { computerHandlers } from './accounts/computers.ts';
+import { followingHandlers } from './accounts/following.ts';
 import { groupHandlers } from './accounts/groups.ts';
 import { invitationHandlers } from './accounts/invitations.ts';
 import { leavingHandlers } from './accounts/leaving.ts';
@@ -91,6 +92,7 @@ export class ControlServer {
       ...computerHandlers(context),
       ...leavingHandlers(context),
       ...groupHandlers(context),
+      ...followingHandlers(context),
       ...invitationHandlers(context),
       ...fileHandlers(context),
       ...browseHandlers(context),

@@ -1,24 +1,29 @@
 // npm run bench -- operator [--people 2000] [--groups 500] [--rows 1000000]: how long the tracker works on each of an
-// operator's questions. A tracker has one thread, so that time is also how long it stalls. The state is the real one,
-// in an SQLite database in memory, so the network, the gateway and a cold disk are not included. It fails if one page
-// takes more than 100 ms.
+// operator's questions, and on changes to a department that 200 groups follow. A tracker has one thread, so that time
+// is also how long it stalls. The state is the real one, in an SQLite database in memory, so the network, the gateway
+// and a cold disk are not included. It fails if one page or command takes more than 100 ms.
+
 import { parseArgs } from 'node:util';
 import { noManifests } from '../../cluster/state/model/manifests.ts';
 import { listAudit } from '../../cluster/state/queries/audit-queries.ts';
+import { listLastCopies } from '../../cluster/state/queries/computer-queries.ts';
 import {
   listAllComputers,
   listAllGroups,
   listAllLinks,
   listPeople,
 } from '../../cluster/state/queries/console-queries.ts';
-import { planRemoval, planSuspension } from '../../cluster/state/queries/offboarding.ts';
+import { planLeaving, planRemoval, planSuspension } from '../../cluster/state/queries/offboarding.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
+import { FOLLOWERS_MAX, MEMBERSHIPS_AT_ONCE_MAX } from '../../codec/tracker/following-api.ts';
 import { TestFolder } from '../cluster/state/folder.ts';
+import { asOperator } from '../cluster/state/operator.ts';
 import { fingerprintOf, ok, START_MS, StateWorld, secretHashOf } from '../cluster/state/world.ts';
 
 const STALL_MS_MAX = 100;
 const GROUPS_PER_PERSON = 5;
 const FILES_PER_GROUP = 20;
+const DEPARTMENT_SIZE = 30;
 const ROWS_PER_CHANGE = 1_000;
 
 const { values } = parseArgs({
@@ -92,6 +97,63 @@ function measure(name: string, read: (page: Page) => { readonly next: string | n
   return slowestMs;
 }
 
+/** Times one person's arrival in a department, and their removal with a last copy and a link in each project. */
+function measureFollowing(world: StateWorld): number[] {
+  const { state } = world;
+  const sales = { group_id: 'sales' };
+  const newcomer = { ...sales, user_id: 'newcomer' };
+  const projects = Array.from({ length: Math.min(FOLLOWERS_MAX, groupCount) }, (_, at) => groupAt(at));
+  world
+    .people('newcomer')
+    .group('sales', ...(Array.from({ length: DEPARTMENT_SIZE }, (_, at) => personAt(at)) as [string]));
+  for (const group_id of projects)
+    ok(asOperator(world, 'operator_follow_group', { group_id, from: 'sales', role: 'member', except: [] }));
+
+  const arrival = measure(
+    `an arrival in ${projects.length} following groups`,
+    once(() => ok(asOperator(world, 'operator_add_member', { ...newcomer, role: null }))),
+  );
+  for (const group_id of projects) {
+    const folder = new TestFolder(world, 'newcomer', group_id);
+    folder.send([folder.put('draft', `draft of ${group_id}`)]);
+    const key = { secret_hash: secretHashOf(`draft ${group_id}`), fingerprint: fingerprintOf(`draft ${group_id}`) };
+    const limits = { life_ms: 1e9, files_max: 0, bytes_max: 0, password: null };
+    ok(world.run('newcomer', 'create_link', { group_id, path: 'shared', mode: 'fixed', ...key, ...limits }));
+  }
+  const owner = world.actor(personAt(0));
+  return [
+    arrival,
+    measure("the owner's preview of that person's removal", (page) =>
+      listLastCopies(state, owner, { ...page, ...newcomer, fingerprint: null }),
+    ),
+    measure(
+      "the operator's",
+      once(() => planLeaving(state, state.groups.get('sales')!, 'newcomer', viewer)),
+    ),
+    measure(
+      'the removal',
+      once(() => ok(world.run(personAt(0), 'remove_member', { ...newcomer, last_copies: projects.length }))),
+    ),
+  ];
+}
+
+/** Times the largest commands for several people: a project starts and stops following a department of everybody. */
+function measureLargeFollowing(world: StateWorld): number[] {
+  const people = Array.from({ length: Math.min(MEMBERSHIPS_AT_ONCE_MAX, personCount) }, (_, at) => personAt(at));
+  world.group('everybody', ...(people as [string])).group('project', personAt(0));
+  const key = { group_id: 'project', from: 'everybody' };
+  const follow = (role: 'member' | 'reader') =>
+    once(() => ok(asOperator(world, 'operator_follow_group', { ...key, role, except: [] })));
+  return [
+    measure(`following a group of ${people.length}`, follow('member')),
+    measure('changing their role', follow('reader')),
+    measure(
+      'removing them',
+      once(() => ok(asOperator(world, 'operator_unfollow_group', { ...key, stay: false, last_copies: 0 }))),
+    ),
+  ];
+}
+
 const world = buildFirm();
 addAuditRows(world);
 const { state } = world;
@@ -123,5 +185,7 @@ const slowest = [
     'the preview of a removal',
     once(() => planRemoval(state, leaver, null, viewer)),
   ),
+  ...measureFollowing(world),
+  ...measureLargeFollowing(world),
 ];
 if (Math.max(...slowest) > STALL_MS_MAX) process.exitCode = 1;

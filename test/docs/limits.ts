@@ -12,6 +12,7 @@ import * as codec from '../../codec/limits.ts';
 import { SELECTED_PATHS_MAX } from '../../codec/limits.ts';
 import { LINK_TEXT_LENGTH_MAX } from '../../codec/text/link-text.ts';
 import { DAY_MS } from '../../codec/time.ts';
+import { FOLLOWED_MAX, FOLLOWERS_MAX, MEMBERSHIPS_AT_ONCE_MAX } from '../../codec/tracker/following-api.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
 import { PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
@@ -218,6 +219,13 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       'one invitation',
       `${count(codec.INVITATION_GROUPS_MAX)} groups, ${count(codec.INVITATION_USES_MAX)} uses, ${time(codec.INVITATION_TTL_MS_MAX)}`,
       '',
+    ],
+    ['departments that one group follows', count(FOLLOWED_MAX), ''],
+    ['groups that follow one group, or the provider', count(FOLLOWERS_MAX), ''],
+    [
+      'memberships that a command for several people changes',
+      count(MEMBERSHIPS_AT_ONCE_MAX),
+      'those in following groups count too. A command for one person has no limit',
     ],
     [
       'failed logins without a wait',

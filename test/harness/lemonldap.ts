@@ -10,15 +10,22 @@ import { freePorts } from './free-ports.ts';
 import { PROVIDERS_ROOT as ROOT } from './unpacked-providers.ts';
 import { until } from './until.ts';
 
-/** Serves the portal. The users who are named in a file are missing from its directory during a request. */
+/**
+ * Serves the portal. The users who are named in a file are missing from its directory during a request.
+ * Another file may replace its groups.
+ */
 const SERVER = `
   use HTTP::Server::PSGI;
   use Lemonldap::NG::Portal::Main;
-  my ($port, $missing) = @ARGV;
+  use JSON;
+  my ($port, $missing, $groups) = @ARGV;
   my $portal = Lemonldap::NG::Portal::Main->run({});
   HTTP::Server::PSGI->new(host => '127.0.0.1', port => $port)->run(sub {
     open my $file, '<', $missing or die $!;
     delete local @Lemonldap::NG::Portal::UserDB::Demo::demoAccounts{ split ' ', join '', <$file> };
+    open my $json, '<', $groups or die $!;
+    my $replaced = decode_json(join '', <$json>);
+    %Lemonldap::NG::Portal::UserDB::Demo::demoGroups = %$replaced if %$replaced;
     return $portal->(@_);
   });`;
 
@@ -52,6 +59,7 @@ export class LemonLdap {
     ];
     writeFileSync(join(dir, 'll.ini'), ini.join('\n'));
     this.setMissingUsers([]);
+    this.setGroups({});
 
     const env = {
       LLNG_DEFAULTCONFFILE: join(dir, 'll.ini'),
@@ -59,12 +67,20 @@ export class LemonLdap {
       LD_LIBRARY_PATH: globSync(`${ROOT}/usr/lib/*-linux-gnu`).join(':'),
     };
     const stdio = process.env.MT_TEST_LOG ? 'inherit' : 'ignore';
-    this.#child = spawn('/usr/bin/perl', ['-e', SERVER, `${port}`, join(dir, 'missing')], { env, stdio });
+    this.#child = spawn('/usr/bin/perl', ['-e', SERVER, `${port}`, join(dir, 'missing'), join(dir, 'groups')], {
+      env,
+      stdio,
+    });
   }
 
   /** Removes these users from its directory, and puts the others back. */
   setMissingUsers(names: readonly string[]): void {
     writeFileSync(join(this.#dir, 'missing'), names.join(' '));
+  }
+
+  /** Replaces its groups, each with the names of its members. */
+  setGroups(groups: Readonly<Record<string, readonly string[]>>): void {
+    writeFileSync(join(this.#dir, 'groups'), JSON.stringify(groups));
   }
 
   /** Posts its login form. Returns the address to which the browser is sent back. */

@@ -1,6 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
 import { allRows } from '../../../codec/pages.ts';
+import { throughText } from '../../../codec/tracker/following-text.ts';
 import type { Access } from '../../../codec/tracker/operator-reports.ts';
 import { GROUP_ERRORS } from '../../common/error-sets.ts';
 import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
@@ -43,7 +44,7 @@ function tableOf(access: readonly Access[]): string {
   return listTable(access, [
     { left: 'user', cell: (row) => row.user_id },
     { left: 'group', cell: (row) => row.group_id ?? '-' },
-    { left: 'role', whole: true, cell: (row) => row.role ?? '-' },
+    { left: 'role', whole: true, cell: (row) => `${row.role ?? '-'} ${throughText(row.via)}`.trim() },
     { left: 'account', whole: true, cell: (row) => ACCESS_MARKS.filter((mark) => accessMarksOf(row)[mark]).join(', ') },
     { right: 'links', cell: (row) => row.links || '-' },
     { right: 'app passwords', cell: (row) => row.app_passwords || '-' },

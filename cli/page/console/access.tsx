@@ -1,10 +1,13 @@
 // Who has access to which group, and in which role.
+
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { allRows } from '../../../codec/pages.ts';
+import { throughText } from '../../../codec/tracker/following-text.ts';
 import type { Access } from '../../../codec/tracker/operator-reports.ts';
 import { accessCsv } from '../../render/reports.ts';
 import { rpc } from '../api/server.ts';
+import { groupName } from '../state/names.ts';
 import { hrefTo } from '../state/page-state.ts';
 import { ExportCsv } from './export-csv.tsx';
 import { FilterField, PagedList } from './pages.tsx';
@@ -41,7 +44,10 @@ export function AccessList({ userId, part = '' }: { userId: Id | null; part?: st
         <tr key={`${row.user_id}/${row.group_id}`}>
           {userId === null && <PersonCell row={row} />}
           <td title={row.group_id ?? undefined}>{row.group_name ?? row.group_id ?? 'In no group'}</td>
-          <td class="brief">{row.role}</td>
+          <td class="brief">
+            {row.role}
+            {row.via && <span class="quiet"> {throughText(row.via, groupName)}</span>}
+          </td>
           <td data-label="links:">{row.links || null}</td>
           <td data-label="app passwords:">{row.app_passwords || null}</td>
         </tr>

@@ -1,13 +1,16 @@
 // Every group, with its size and whether the server has its files.
+
 import { useState } from 'preact/hooks';
 import { archivingWarnings } from '../../../codec/tracker/archiving-text.ts';
+import { followedText } from '../../../codec/tracker/following-text.ts';
 import type { OperatorGroup } from '../../../codec/tracker/operator-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { describeStoreProblem } from '../../render/store-problems.ts';
 import { rpc } from '../api/server.ts';
 import { archivingWords, strandedText } from '../people/archiving.tsx';
-import { groupLabel, personName } from '../state/names.ts';
+import { groupLabel, groupName, personName } from '../state/names.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
+import { OperatorFollowDialog, OperatorUnfollowDialog } from './following.tsx';
 import { OwnerDialog } from './memberships.tsx';
 import { FilterField, PagedList } from './pages.tsx';
 
@@ -33,7 +36,7 @@ export function GroupsTab() {
 }
 
 function GroupRow({ group }: { group: OperatorGroup }) {
-  const { group_id, display_name, owner, members, files, size, stored, on_server } = group;
+  const { group_id, display_name, owner, members, files, size, stored, on_server, follows = [] } = group;
   const name = groupLabel(group_id);
   const isSafe = stored === 'on' && on_server === 'all' && !group.store_problem;
   return (
@@ -43,7 +46,14 @@ function GroupRow({ group }: { group: OperatorGroup }) {
         {group.archived && <span class="quiet"> archived</span>}
       </td>
       <td data-label="owned by">{personName(owner)}</td>
-      <td class="brief">{plural(members, 'member')}</td>
+      <td class="brief">
+        {plural(members, 'member')}
+        {follows.map((followed) => (
+          <div key={followed.group_id ?? followed.value} class="quiet">
+            follows {followedText(followed, groupName)}
+          </div>
+        ))}
+      </td>
       <td class="brief">
         {plural(files, 'file')}, {formatSize(size)}
       </td>
@@ -55,6 +65,22 @@ function GroupRow({ group }: { group: OperatorGroup }) {
           of={name}
           dialog={<ArchivingDialog group={group} />}
         />
+        <ActionButton
+          text="Follow"
+          of={`a department with ${name}`}
+          dialog={<OperatorFollowDialog groupId={group_id} />}
+        />
+        {follows.map(
+          ({ group_id: from }) =>
+            from && (
+              <ActionButton
+                key={from}
+                text={`Stop following ${groupName(from)}`}
+                of={`with ${name}`}
+                dialog={<OperatorUnfollowDialog groupId={group_id} from={from} />}
+              />
+            ),
+        )}
         <ActionButton text="Change owner" of={`of ${name}`} dialog={<OwnerDialog groupId={group_id} owner={owner} />} />
       </td>
     </tr>

@@ -1,10 +1,12 @@
 // The dialogs that add a person to any group, take one out, change a group's owner, or make a person a guest.
+
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
+import { alsoLines, managerWarning } from '../../../codec/tracker/following-text.ts';
 import { guestChangeLine } from '../../../codec/tracker/guest-text.ts';
 import { countOnlyCopies } from '../../../codec/tracker/losses.ts';
 import { listOfNames } from '../../render/people.ts';
-import { rpc } from '../api/server.ts';
+import { type RpcResult, rpc } from '../api/server.ts';
 import { type Role, RoleSelect } from '../people/add-member.tsx';
 import { GuestNotice } from '../people/guests.tsx';
 import { groupLabel, groupName, isGuestPerson, personLabel, personName, refreshNames } from '../state/names.ts';
@@ -66,6 +68,8 @@ export function RemoveFromGroupDialog({ groupId, id }: Membership) {
           <Effects
             lines={[
               countSentence(plan.ended_links, 'link', ['that they made stops working', 'that they made stop working']),
+              ...alsoLines(plan, groupName),
+              plan.manages !== undefined && managerWarning(name, plan.manages, groupName),
               plan.still_in.length > 0
                 ? `They stay a member of ${listOfNames(plan.still_in.map(groupName))}.`
                 : 'They keep their account, but are no longer in any group.',
@@ -107,19 +111,26 @@ export function OwnerDialog({ groupId, owner, isLeaving = false }: { groupId: Id
 
 /** The dialog that makes an account a guest, or with `on` false a full account. */
 export function GuestDialog({ id, on }: { id: Id; on: boolean }) {
-  const run = async (code: { otp?: string }) => {
-    await rpc('operator_guest', { user_id: id, on, ...code });
+  const preview = () => rpc('operator_guest', { user_id: id, on, dry_run: true });
+  const run = async (code: { otp?: string }, plan: RpcResult<'operator_guest'>) => {
+    await rpc('operator_guest', { user_id: id, on, yes: countOnlyCopies(plan) > 0, ...code });
     await refreshNames();
     return guestChangeLine(personName(id), on);
   };
   const title = on ? `Make ${personLabel(id)} a guest` : `Give ${personLabel(id)} a full account`;
   return (
-    <ActionDialog title={title} action={on ? 'Make guest' : 'Give full account'} run={run}>
-      <p>
-        {on
-          ? `${personName(id)} will see only their own groups. Their links, invitations and requests to join end. So does any ordinary invitation that they used.`
-          : `${personName(id)} will see the name of every group, and can create groups, links and invitations.`}
-      </p>
+    <ActionDialog title={title} action={on ? 'Make guest' : 'Give full account'} preview={preview} run={run}>
+      {(plan) => (
+        <>
+          <p>
+            {on
+              ? `${personName(id)} will see only their own groups. Their links, invitations and requests to join end. So does any ordinary invitation that they used.`
+              : `${personName(id)} will see the name of every group, and can create groups, links and invitations.`}
+          </p>
+          <Effects lines={alsoLines(plan, groupName)} />
+          <OnlyCopies copies={plan} consequence="and will be lost" />
+        </>
+      )}
     </ActionDialog>
   );
 }

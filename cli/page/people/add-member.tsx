@@ -1,14 +1,25 @@
 // Adds people who have an account to a group: colleagues from the list, accounts by name, or another group's people.
+
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { additionLines } from '../../render/additions.ts';
 import { GUEST_ACCESS_TEXT } from '../../render/guests.ts';
 import { rpc } from '../api/server.ts';
-import { colleagues, groupLabel, isGuestPerson, personLabel, personName, refreshNames } from '../state/names.ts';
-import { refreshGroups } from '../state/page-state.ts';
+import { Loading, useRequest } from '../state/live.tsx';
+import {
+  colleagues,
+  groupLabel,
+  groupName,
+  isGuestPerson,
+  personLabel,
+  personName,
+  refreshNames,
+} from '../state/names.ts';
+import { manages, refreshGroups } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Checkbox, Select, TextField } from '../widgets/fields.tsx';
 import { showErrorNotice, showNotice } from '../widgets/notices.tsx';
+import { FollowPreview, followedSentence } from './following.tsx';
 import { GuestNotice } from './guests.tsx';
 import { SourceGroupSelect } from './source-group.tsx';
 
@@ -23,6 +34,7 @@ const USER_NAMES_PATTERN = '[ ,]*([A-Za-z0-9][A-Za-z0-9._\\-]{0,63}([ ,]+|$))*';
 
 interface AddProps {
   readonly groupId: Id;
+  readonly isOwner: boolean;
   readonly memberIds: readonly string[];
   readonly onAdded: () => Promise<void>;
 }
@@ -31,11 +43,12 @@ export function AddMemberButton(props: AddProps) {
   return <DialogButton text="Add colleague">{(close) => <AddDialog {...props} onClose={close} />}</DialogButton>;
 }
 
-function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readonly onClose: () => void }) {
+function AddDialog({ groupId, isOwner, memberIds, onAdded, onClose }: AddProps & { readonly onClose: () => void }) {
   const [ticked, setTicked] = useState<readonly string[]>([]);
   const [typed, setTyped] = useState('');
   const [from, setFrom] = useState<string | null>(null);
   const [role, setRole] = useState<Role>('member');
+  const [follows, setFollows] = useState(false);
   useEffect(() => void refreshNames(), []);
 
   const others = colleagues.value.map(({ user_id }) => user_id).filter((id) => !memberIds.includes(id));
@@ -45,9 +58,17 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
   const toggle = (id: string) =>
     setTicked(ticked.includes(id) ? ticked.filter((other) => other !== id) : [...ticked, id]);
 
+  const mayFollow = isOwner && from !== null && manages(from) && role !== 'admin';
+  const following = mayFollow && follows && { group_id: groupId, from, role, except: [] };
+  const preview = async () => following && (await rpc('follow_group', { ...following, dry_run: true }));
+  const { data: plan, problem } = useRequest(preview, JSON.stringify(following));
+
   const add = async () => {
-    const additions = await rpc('add_members', { group_id: groupId, user_ids, from, role });
-    showNotice(additionLines(additions).join(' '));
+    // The names come first, since one of them may be refused.
+    const additions = await rpc('add_members', { group_id: groupId, user_ids, from: following ? null : from, role });
+    if (following) await rpc('follow_group', { ...following, yes: true });
+    const lines = following && user_ids.length === 0 ? [] : additionLines(additions);
+    showNotice([...(following ? [followedSentence(following)] : []), ...lines].join(' '));
     // Only the response tells that a typed name is a guest's. This kind of notice stays until it is closed.
     for (const { user_id, guest } of additions.added)
       if (guest && !isGuestPerson(user_id)) showErrorNotice(`${user_id} is a guest. ${GUEST_ACCESS_TEXT}`);
@@ -56,7 +77,13 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
   };
 
   return (
-    <FormDialog title={`Add colleagues to ${groupLabel(groupId)}`} action="Add" onSubmit={add} onClose={onClose}>
+    <FormDialog
+      title={`Add colleagues to ${groupLabel(groupId)}`}
+      action="Add"
+      disabled={following !== false && !plan}
+      onSubmit={add}
+      onClose={onClose}
+    >
       {others.length > 0 && (
         <fieldset class="colleagues">
           <legend>Colleagues</legend>
@@ -74,8 +101,16 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
         value={typed}
         onInput={setTyped}
       />
-      <SourceGroupSelect value={from} onChange={setFrom} except={groupId} />
+      <SourceGroupSelect value={from} onChange={setFrom} except={groupId} follows={following !== false} />
+      {mayFollow && (
+        <Checkbox
+          text={`Follow ${groupName(from)}: its people also join later, and leave when they leave it`}
+          checked={follows}
+          onChange={setFollows}
+        />
+      )}
       <RoleSelect value={role} onChange={setRole} offersAdmin={!hasGuest} />
+      {following && (plan ? <FollowPreview following={following} plan={plan} /> : <Loading problem={problem} />)}
       {hasGuest && <GuestNotice groupIds={[groupId]} />}
       <p class="quiet">
         They will be able to open all files and their earlier versions, and will be notified that you added them.

@@ -1,12 +1,14 @@
 // An invitation to one or more groups, as text and as a QR code: its web address where there is a gateway, and its
 // code.
+
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { INVITATION_GROUPS_MAX } from '../../../codec/limits.ts';
+import { someOf } from '../../../codec/tracker/following-text.ts';
 import { listOfNames } from '../../render/people.ts';
 import { isGateway, type RpcResult, rpc } from '../api/server.ts';
 import { useAttempt } from '../state/live.tsx';
-import { groupLabel } from '../state/names.ts';
+import { groupLabel, groupName } from '../state/names.ts';
 import { groups, manages } from '../state/page-state.ts';
 import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Checkbox, ReadOnlyField } from '../widgets/fields.tsx';
@@ -95,6 +97,7 @@ export function CreatedInvitation({ made }: { made: RpcResult<'invite'> }) {
         {made.url ? 'They open it in a browser' : 'They open mini-torrent on their computer and paste it there'}, or
         type <code>mt join</code> and paste it.
       </p>
+      {made.followed_by && <p>They also join the groups that follow: {someOf(made.followed_by.map(groupName))}.</p>}
       {made.here_only && (
         <p>
           <strong>

@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
+import { managerWarning, throughText } from '../../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../../codec/tracker/guest-text.ts';
 import { lastGroupSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
@@ -12,7 +13,7 @@ import { LastCopies } from '../state/last-copies.tsx';
 import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { refreshGroups } from '../state/page-state.ts';
-import { Button } from '../widgets/buttons.tsx';
+import { Button, QuietButton } from '../widgets/buttons.tsx';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { FooterForm } from '../widgets/form.tsx';
 import { attempt, showErrorNotice } from '../widgets/notices.tsx';
@@ -53,6 +54,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       if ('was_last_group' in answered) showErrorNotice(lastGroupSentence(user_id));
       const revoked = answered.revoked_invitations?.length;
       if (revoked) showErrorNotice(`Revoked ${plural(revoked, 'invitation')} that ${name} had used.`);
+      if (answered.manages) showErrorNotice(managerWarning(name, answered.manages, groupName));
       if (answered.still_in) showErrorNotice(`${name} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
     };
     if (!(await attempt(send, done))) return;
@@ -64,6 +66,12 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
     if (role === 'owner') return act('transfer_ownership', `${name} owns ${groupName(groupId)} now.`);
     const change = () => (role === 'admin' ? rpc('make_admin', ofMember) : rpc('change_role', { ...ofMember, role }));
     if (await attempt(change, `${name} is ${role === 'admin' ? 'an' : 'a'} ${role} now.`)) onClose();
+    await onDone();
+  };
+
+  const keep = async () => {
+    if (await attempt(() => rpc('keep_member', { ...ofMember, role: 'member' }), `${name} is a direct member now.`))
+      onClose();
     await onDone();
   };
 
@@ -84,6 +92,12 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
           <p>A group has only one owner. If you hand {groupName(groupId)} over, you become an ordinary member.</p>
         )}
       </FooterForm>
+      {member.via && (
+        <p>
+          {name} is here {throughText(member.via, groupName)}, and is removed on leaving it. A direct member stays.{' '}
+          <QuietButton text="Make direct" onClick={keep} />
+        </p>
+      )}
       <p>
         If you remove {name}, the group loses the files that only they have. Their links in this group stop working.
         {codes > 0 &&

@@ -2,11 +2,13 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
+import { throughText } from '../../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../../codec/tracker/guest-text.ts';
 import { memberStateOf } from '../../render/people.ts';
 import { rpc } from '../api/server.ts';
 import { EditRightsSetting } from '../files/edits.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
+import { groupName } from '../state/names.ts';
 import { manages, refreshGroups, userId } from '../state/page-state.ts';
 import { Button, QuietButton } from '../widgets/buttons.tsx';
 import { CardList } from '../widgets/card-list.tsx';
@@ -14,6 +16,7 @@ import { attempt } from '../widgets/notices.tsx';
 import { AddMemberButton } from './add-member.tsx';
 import { Computers } from './computers.tsx';
 import { NameButton } from './display-name.tsx';
+import { Following } from './following.tsx';
 import { InvitationList } from './invitation-list.tsx';
 import { InviteButton } from './invite.tsx';
 import { LeaveButton } from './leave-group.tsx';
@@ -36,7 +39,12 @@ export function PeopleView({ groupId }: { groupId: Id }) {
       <div class="head">
         <h2>Members</h2>
         {isManager && (
-          <AddMemberButton groupId={groupId} memberIds={data.members.map(({ user_id }) => user_id)} onAdded={refresh} />
+          <AddMemberButton
+            groupId={groupId}
+            isOwner={isOwner}
+            memberIds={data.members.map(({ user_id }) => user_id)}
+            onAdded={refresh}
+          />
         )}
         {isManager && <InviteButton groupId={groupId} />}
       </div>
@@ -48,7 +56,10 @@ export function PeopleView({ groupId }: { groupId: Id }) {
               {member.user_id === userId.value && ' (you)'}
             </td>
             <td>{member.user_id}</td>
-            <td>{member.owner ? 'owner' : (member.role ?? 'member')}</td>
+            <td>
+              {member.owner ? 'owner' : (member.role ?? 'member')}
+              {member.via && <span class="quiet"> {throughText(member.via, groupName)}</span>}
+            </td>
             <td>
               <span class={member.suspended || member.lapsed ? 'mark' : undefined}>{memberStateOf(member)}</span>
             </td>
@@ -60,6 +71,7 @@ export function PeopleView({ groupId }: { groupId: Id }) {
           </tr>
         )}
       </CardList>
+      <Following groupId={groupId} group={data} isOwner={isOwner} onChanged={refresh} />
       <EditRightsSetting groupId={groupId} everyone={data.everyone_edits === true} onChanged={refresh} />
       {isManager && <Invitations groupId={groupId} />}
       <Computers groupId={groupId} mayRetire={mayManage} />

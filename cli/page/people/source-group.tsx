@@ -8,9 +8,11 @@ interface SourceProps {
   readonly onChange: (groupId: string | null) => void;
   /** The group that gets the people. */
   readonly except?: string;
+  /** Whether the group is followed, and not copied once. */
+  readonly follows?: boolean;
 }
 
-export function SourceGroupSelect({ value, onChange, except }: SourceProps) {
+export function SourceGroupSelect({ value, onChange, except, follows = false }: SourceProps) {
   const own = ownGroups.value?.filter(({ group_id }) => group_id !== except) ?? [];
   if (own.length === 0) return null;
   const options = own.map(({ group_id }) => [group_id, groupLabel(group_id)] as const);
@@ -23,7 +25,9 @@ export function SourceGroupSelect({ value, onChange, except }: SourceProps) {
         onChange={(id) => onChange(id || null)}
       />
       {value !== null && (
-        <p class="quiet">Its readers stay readers. Its guests, and suspended or lapsed accounts, are left out.</p>
+        <p class="quiet">
+          Its readers stay readers. Its guests{follows ? '' : ', and suspended or lapsed accounts,'} are left out.
+        </p>
       )}
     </>
   );

@@ -1,6 +1,8 @@
 // For a dialog that takes computers away from a group: what is lost with them.
+
 import { type ComponentChildren, Fragment } from 'preact';
 import type { Id } from '../../../codec/ids.ts';
+import { alsoLines } from '../../../codec/tracker/following-text.ts';
 import { type LossTextOptions, lossSections } from '../../../codec/tracker/loss-text.ts';
 import type { LossPreview } from '../../../codec/tracker/losses.ts';
 import { lastCopiesSentence } from '../../render/computers.ts';
@@ -28,6 +30,7 @@ export function LastCopies({ groupId, userId, sentence, children }: LastCopiesPr
   const usual = (count: number): string => lastCopiesSentence(count, userId !== null);
   return (
     <>
+      <Effects lines={alsoLines(data, groupName)} />
       <LossList preview={data} sentence={sentence ?? usual} />
       {children}
     </>

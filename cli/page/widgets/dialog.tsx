@@ -66,7 +66,7 @@ export function DialogButton({ text, class: className = 'quiet-button', label, c
   );
 }
 
-export function FormDialog({ title, onClose, ...form }: DialogProps & FormProps) {
+export function FormDialog({ title, onClose, ...form }: DialogProps & FormProps & { readonly disabled?: boolean }) {
   return (
     <Dialog title={title} onClose={onClose}>
       <FooterForm {...form} />

@@ -14,6 +14,7 @@ import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import { listGroupsForAdmin, listUsersForAdmin } from '../../state/queries/admin-queries.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
+import { planGuest } from '../../state/queries/following-plans.ts';
 import { planRemoval, planSuspension, requireSuccessor } from '../../state/queries/offboarding.ts';
 import { storeStatusOf } from '../../state/queries/store-queries.ts';
 import { requireUser } from '../../state/rules/cluster/admin.ts';
@@ -85,7 +86,13 @@ function exactHandlers(context: () => ServerContext): AdminHandlers {
       const app = await read(call, ({ state }) => hasOperatorAuthenticator(state(), requireUser(state(), user_id)));
       return { app, ...(on && { login_code: await withNewCode('issue_login_code', user_id, call) }) };
     },
-    set_guest: (payload, call) => change('set_guest', payload, call),
+    set_guest: async ({ user_id, on }, call) => {
+      const plan = on
+        ? await read(call, ({ state }) => planGuest(state(), requireUser(state(), user_id), viewer()))
+        : {};
+      await change('set_guest', { user_id, on }, call);
+      return plan;
+    },
     suspend_user: async ({ user_id }, call) => {
       const plan = await read(call, ({ state }) => planSuspension(state(), requireUser(state(), user_id), viewer()));
       await change('suspend_user', { user_id }, call);

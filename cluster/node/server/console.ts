@@ -2,7 +2,7 @@
 // a password.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { requireGroup } from '../../state/access/guards.ts';
+import { requireGroup, requireSession } from '../../state/access/guards.ts';
 import { requireNonOperator, requireOperator, requireOperatorRole, seesPaths } from '../../state/access/operator.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Session } from '../../state/model/records.ts';
@@ -14,6 +14,7 @@ import {
   listPeople,
   roleOf,
 } from '../../state/queries/console-queries.ts';
+import { planFollow, planGuest, planUnfollow } from '../../state/queries/following-plans.ts';
 import type { LossViewer } from '../../state/queries/losses.ts';
 import {
   isOnServer,
@@ -105,6 +106,13 @@ export const operatorHandlers = {
   plan_leaving: planning((state, { group_id, user_id }, viewer) =>
     planLeaving(state, requireGroup(state, group_id), user_id, viewer),
   ),
+  plan_guest: planning((state, { user_id }, viewer) => planGuest(state, requireNonOperator(state, user_id), viewer)),
+  // These two serve a group's owner too.
+  plan_follow: readingWithTime(planFollow),
+  plan_unfollow: reading((state, actor, params, context) => {
+    const viewer = planViewer(context, (group) => seesPaths(requireSession(state, actor), group));
+    return planUnfollow(state, actor, params, viewer);
+  }),
   plan_removal: planning((state, { user_id, successor }, viewer) => {
     const user = requireNonOperator(state, user_id);
     return planRemoval(state, user, requireSuccessor(state, user, successor), viewer);

@@ -5,10 +5,20 @@ import type { AdminApi, ProviderStatus } from '../../../codec/cluster/admin-api.
 import type { SignOnHealth } from '../../../codec/cluster/sign-on-checks.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { parseProxy } from '../../../codec/system/network/proxy.ts';
-import { type ProviderSettings, providerSchema, requirementsOf } from '../../../codec/tracker/sign-on-api.ts';
+import { PEOPLE_LISTED_MAX } from '../../../codec/tracker/following-api.ts';
+import {
+  type ProviderSettings,
+  providerSchema,
+  requirementsOf,
+  requirementText,
+} from '../../../codec/tracker/sign-on-api.ts';
 import type { Params } from '../../../codec/wire/rpc.ts';
-import { refusedTokensWarningOf } from '../../state/access/sign-on.ts';
+import { membersWithoutValue } from '../../state/access/departments.ts';
+import { requireGroup } from '../../state/access/guards.ts';
+import { missingValuesWarningOf, refusedTokensWarningOf } from '../../state/access/sign-on.ts';
+import type { User } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
+import { requireFollowableValue } from '../../state/rules/cluster/provider-values.ts';
 import { proposeForCluster } from '../replication/cluster-commands.ts';
 import { redirectOf, tokensIn } from '../sign-on/checks.ts';
 import type { ProviderError } from '../sign-on/provider-error.ts';
@@ -17,17 +27,33 @@ import { completeSettings } from '../sign-on/provider-setup.ts';
 import { whyTooOpen } from '../sign-on/vendors.ts';
 import type { ServerContext } from './context.ts';
 
-type Changes = Omit<Params<AdminApi, 'sso_set'>, 'same_subjects'>;
+type Changes = Omit<Params<AdminApi, 'sso_set'>, 'same_subjects' | 'groups'>;
 
 /** Tests the settings at the provider, and logs them. @throws MtError USAGE, INVALID_ARGUMENT, FORBIDDEN */
 export async function setProvider(context: ServerContext, params: Params<AdminApi, 'sso_set'>, timeoutMs: number) {
-  const { same_subjects, ...given } = params;
+  const { same_subjects, groups = [], ...given } = params;
   const merged = mergeSettings(context, given);
+  for (const { group_id, value } of groups) {
+    const group = requireGroup(context.state(), group_id);
+    if (value) requireFollowableValue(context.state(), merged, group, value);
+  }
+  const logGroups = async (some: typeof groups): Promise<void> => {
+    for (const payload of some) await proposeForCluster(context, 'sso_group', payload, timeoutMs);
+  };
+  // A group can stop following while the provider is down.
+  if (groups.length > 0 && Object.keys(given).length === 0) {
+    await logGroups(groups);
+    return { refused_scopes: [] };
+  }
+
   const redirect = redirectOf(context.state());
   const { settings, refusedScopes } = await completeSettings(merged, redirect).catch(({ message }: ProviderError) => {
     throw new MtError('INVALID_ARGUMENT', message, `Nothing was changed. The redirect address is ${redirect}`);
   });
+  // In this order, every followed claim is required at all times.
+  await logGroups(groups.filter(({ value }) => value === null));
   await proposeForCluster(context, 'sso_set', { ...settings, same_subjects }, timeoutMs);
+  await logGroups(groups.filter(({ value }) => value !== null));
   return { refused_scopes: refusedScopes };
 }
 
@@ -93,8 +119,23 @@ export async function describeProvider({ state, signOn }: ServerContext): Promis
     unconfirmed: standings.flatMap(({ user, token }) =>
       token?.unconfirmed ? { user_id: user.id, ...token.unconfirmed } : [],
     ),
+    groups: followingGroupsOf(state()),
     refusals: healths.flatMap(({ refusals }) => refusals).sort((a, b) => b.at - a.at),
   };
+}
+
+function followingGroupsOf(state: State): ProviderStatus['groups'] {
+  const idsOf = (users: readonly User[]): string[] => users.slice(0, PEOPLE_LISTED_MAX).map(({ id }) => id);
+  return state.followings.from(null).map(({ group, value }) => {
+    const people = state.followings.peopleWithValue(group);
+    return {
+      group_id: group.id,
+      value: requirementText(value!),
+      people: people.length,
+      missing: idsOf(membersWithoutValue(state, group)),
+      unlinked: idsOf(people.filter(({ isLinked }) => !isLinked)),
+    };
+  });
 }
 
 /** Returns the gravest reason why accounts go unchecked, or null. */
@@ -110,5 +151,7 @@ function problemOf(state: State, healths: readonly SignOnHealth[]): string | nul
   }
 
   const failing = tokens.find(({ mark }) => mark === 'failed');
-  return failing ? `The checks of some accounts fail while others succeed, such as those of ${failing.userId}` : null;
+  return failing
+    ? `The checks of some accounts fail while others succeed, such as those of ${failing.userId}`
+    : missingValuesWarningOf(state);
 }

@@ -56,7 +56,7 @@ const redeem: Handler<'sso_redeem'> = afterBarrier(async (context, { fingerprint
 
   const redeeming = redemptions.once(attempt.state, remote, () => provider.redeem(attempt, query));
   if (redeeming === null) throw signOnAgain('This sign-on was used already');
-  const { claims, refusal, token } = await redeeming.catch(explainFault(context));
+  const { claims, sources, refusal, token } = await redeeming.catch(explainFault(context));
   if (refusal) {
     signOn.refusals.add('sign_on', state().signOn.bySubject(claims.sub)?.user.id ?? null, refusal);
     throw refusal.refusalCause === 'failed' ? providerDown(refusal.message) : notAdmitted(refusal.message);
@@ -70,6 +70,8 @@ const redeem: Handler<'sso_redeem'> = afterBarrier(async (context, { fingerprint
   const claimedAt = ageMs === null ? null : Math.max(0, redeemed_at - ageMs);
   const authenticated_at = provider.vendor.asksAgain ? claimedAt : redeemed_at;
   if (attempt.isFresh && (authenticated_at ?? 0) <= redeemed_at - SIGN_ON_TTL_MS) throw notFresh(authenticated_at);
+
+  await signOn.applyClaims({ subject: claims.sub, sources });
 
   const name = typeof claims.name === 'string' ? normalizeDisplayName(claims.name) : null;
   const identity = identityOf(claims);
@@ -116,7 +118,9 @@ const login: Handler<'sso_login'> = afterBarrier(async (context, caller, params)
   }
 
   const payload = { ...loginFields(caller, { ...params, user_id }), browser, verdict, password_version, ...code };
-  return proposeWithCode(context, caller, 'sso_login', payload, { userId: user_id, otp });
+  const result = await proposeWithCode(context, caller, 'sso_login', payload, { userId: user_id, otp });
+  if (!linked) await context.signOn.applyClaims();
+  return result;
 });
 
 /** Returns the log entry's fields for an invitation or a login code, whose date only the wall clock can check. */

@@ -9,7 +9,7 @@ type Log = Pick<ServerContext, 'engine' | 'state'>;
 
 /** The parameters that name an existing account. */
 const USER_FIELDS = ['user_id', 'successor', 'by'] as const;
-const USER_LIST_FIELDS = ['user_ids', 'other_user_ids'] as const;
+const USER_LIST_FIELDS = ['user_ids', 'other_user_ids', 'except'] as const;
 
 /** Returns the other accounts whose names differ from this one only in case. */
 export function similarUsers({ users }: State, userId: string): string[] {

@@ -10,9 +10,7 @@ export type Claims = Readonly<Record<string, unknown>>;
 export function whyNotAdmitted(requirements: readonly Requirement[], sources: readonly Claims[]): ProviderError | null {
   for (const { claim, value } of requirements) {
     const found = sources.flatMap((claims) => findClaim(claims, claim));
-    // The option is text, so `email_verified=true` must match a boolean.
-    const matches = (item: unknown) => ['string', 'boolean', 'number'].includes(typeof item) && `${item}` === value;
-    if (found.flat().some(matches)) continue;
+    if (includesValue(found, value)) continue;
 
     const start = `This server does not admit that account: its claim "${printable(claim)}"`;
     if (found.length > 0) return new ProviderError('claim_different', `${start} is different from the required value`);
@@ -25,6 +23,31 @@ export function whyNotAdmitted(requirements: readonly Requirement[], sources: re
     );
   }
   return null;
+}
+
+/**
+ * Reports whether the claims have a value that a group follows. Returns null unless they meet every requirement on that
+ * claim, since a claim that is missing, empty or cut short says nothing about a department.
+ */
+export function hasValue(
+  requirements: readonly Requirement[],
+  sources: readonly Claims[],
+  wanted: Requirement,
+): boolean | null {
+  const required = requirements.filter(({ claim }) => claim === wanted.claim);
+  // A check requests userinfo only if the ID token does not suffice, and a sign-on must come to the same result.
+  const idToken = sources.slice(0, 1);
+  const counted = whyNotAdmitted(required, idToken) === null ? idToken : sources;
+  if (required.length === 0 || whyNotAdmitted(required, counted) !== null) return null;
+  return includesValue(
+    counted.flatMap((claims) => findClaim(claims, wanted.claim)),
+    wanted.value,
+  );
+}
+
+/** The option is text, so `email_verified=true` must match a boolean. */
+function includesValue(found: readonly unknown[], value: string): boolean {
+  return found.flat().some((item) => ['string', 'boolean', 'number'].includes(typeof item) && `${item}` === value);
 }
 
 /**

@@ -1,5 +1,6 @@
 // Asks the provider about the accounts whose refresh tokens this tracker keeps, and logs what follows: a lapse, an
-// unconfirmed or lost token, and the start and end of an outage. The state machine keeps the deadlines.
+// unconfirmed or lost token, and the start and end of an outage. The state machine keeps the deadlines, and
+// departments.ts applies the claims.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -8,7 +9,12 @@ import type { CheckOutcome, SignOnHealth, TokenOfUser, TokenUse } from '../../..
 import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
 import { isLogUnconfirmed } from '../../../codec/service/closed-server.ts';
 import { MINUTE_MS, SECOND_MS } from '../../../codec/time.ts';
-import { LOST_TOKENS_MAX, type ProviderSettings } from '../../../codec/tracker/sign-on-api.ts';
+import {
+  LOST_TOKENS_MAX,
+  type ProviderSettings,
+  type Requirement,
+  requirementsOf,
+} from '../../../codec/tracker/sign-on-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CommandType, Payloads } from '../../state/log/types.ts';
 import type { User } from '../../state/model/records.ts';
@@ -17,6 +23,8 @@ import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
 import { proposeForCluster } from '../replication/cluster-commands.ts';
 import type { Engine } from '../replication/engine.ts';
 import type { Channels } from '../transport/channels.ts';
+import { type Claims, hasValue } from './admission.ts';
+import { Departments } from './departments.ts';
 import { hasNewWitness } from './inquiry.ts';
 import { Judge, type NamedToken } from './judge.ts';
 import { Provider, type RefreshToken } from './provider.ts';
@@ -48,6 +56,9 @@ export class SignOnChecks {
   readonly #options: ChecksOptions;
   readonly #keeper: TokenKeeper;
   readonly #judge: Judge;
+  readonly #departments: Departments;
+  /** The followed values at the last poll. */
+  #values = '';
   /** The ids of the tokens whose periodic check or its inquiry is running. */
   readonly #checking = new Set<string>();
   #provider: Provider | null = null;
@@ -68,6 +79,13 @@ export class SignOnChecks {
       keep: (tokens) =>
         this.#mark(tokens.map(({ id, problem }) => ({ id, unconfirmed: { kind: 'refused', problem } }))),
       log: options.log,
+    });
+    this.#departments = new Departments({
+      state: options.state,
+      monotonicMs: options.monotonicMs,
+      ask: async ({ id: userId, standing }, value) =>
+        standing?.token ? (await this.#useAnywhere({ ...standing.token, userId }, value)).has_value : undefined,
+      propose: (payload) => this.#propose('sso_value', payload),
     });
   }
 
@@ -101,6 +119,21 @@ export class SignOnChecks {
   keep(token: RefreshToken): { id: string; tracker: number } {
     this.#problem = null;
     return { id: this.#keeper.add(token), tracker: this.#options.number };
+  }
+
+  /**
+   * Applies the claims of an admitted sign-on to the groups that follow the provider. Without arguments, it applies those
+   * of the accounts that a sign-on has just created or linked. A slow provider must not fail the login, so the work goes
+   * on after a short wait. If it fails, the account's next check repeats it.
+   */
+  async applyClaims(signOn?: { readonly subject: string; readonly sources: readonly Claims[] }): Promise<void> {
+    const applying = signOn
+      ? this.#departments.apply(signOn.subject, signOn.sources)
+      : this.#departments.applyUnlinked();
+    const logged = applying.catch((error: unknown) =>
+      this.#options.log.warn({ err: error }, 'claims were not applied'),
+    );
+    await Promise.race([logged, sleep(WAIT_MS_MAX, null, { ref: false })]);
   }
 
   /** Does the work that is due. Called once a second. A slow poll does not delay the next one's checks. */
@@ -167,18 +200,31 @@ export class SignOnChecks {
   }
 
   /** Uses one of this tracker's tokens, also for another tracker's inquiry. @throws MtError CLOSED if it may not. */
-  async useToken({ user_id, token_id }: TokenOfUser, lane: string): Promise<TokenUse> {
+  async useToken({ value, ...token }: TokenOfUser, lane: string): Promise<TokenUse> {
+    const { use, sources } = await this.#use(token, lane);
+    const settings = this.#options.state().signOn.provider?.settings;
+    const has_value = value && settings ? hasValue(requirementsOf(settings), sources, value) : null;
+    return { ...use, ...(has_value !== null && { has_value }) };
+  }
+
+  /** Uses a token. `sources` has the account's claims, and is empty unless the provider has confirmed the account. */
+  async #use({ user_id, token_id }: TokenOfUser, lane: string): Promise<{ use: TokenUse; sources: readonly Claims[] }> {
     const interrupted = () => new MtError('CLOSED', 'The check of a refresh token was interrupted');
     if (!this.#keeper.get(token_id) || isLogUnconfirmed()) throw interrupted();
 
-    return this.#keeper.use(token_id, lane, async (token, onRotated) => {
+    let sources: readonly Claims[] = [];
+    const onClaims = (claims: readonly Claims[]): void => {
+      sources = claims;
+    };
+    const use = await this.#keeper.use(token_id, lane, async (token, onRotated) => {
       const standing = this.#options.state().users.get(user_id)?.standing;
       // While the check was queued, the issuer may have changed. The new one must not get the old one's token.
       if (this.#isStopped || standing?.token?.id !== token_id) throw interrupted();
-      const fault = await this.provider!.check(token, { subject: standing.subject, onRotated });
+      const fault = await this.provider!.check(token, { subject: standing.subject, onRotated, onClaims });
       if (fault) this.refusals.add('check', user_id, fault);
       return fault;
     });
+    return { use, sources: use.fault === null ? sources : [] };
   }
 
   /** Logs the end of an outage after a success (null), or its start if no tracker's checks work any more. */
@@ -195,6 +241,8 @@ export class SignOnChecks {
     const { engine, state, monotonicMs } = this.#options;
     await engine.readBarrier(COMMAND_MS_DEFAULT);
     await this.#reconcileTokens();
+    await this.applyClaims();
+    this.#checkAllIfValuesChanged();
 
     const unsettled = await this.#findUnsettled();
     const due = this.#ownTokens().filter(
@@ -219,6 +267,14 @@ export class SignOnChecks {
     );
     await this.#unmarkConfirmed();
     if (tokensIn(state()).length === 0) await this.#testDuringOutage();
+  }
+
+  /** Fills a group that has begun to follow a value at once, instead of over the next 15 minutes. */
+  #checkAllIfValuesChanged(): void {
+    const followed = this.#options.state().followings.from(null);
+    const values = followed.map(({ group, value }) => JSON.stringify([group.number, value])).join();
+    if (values !== this.#values) this.#keeper.makeAllDue();
+    this.#values = values;
   }
 
   /** Deletes the tokens that the log no longer names, and logs those that no tracker has. */
@@ -260,9 +316,12 @@ export class SignOnChecks {
     return unsettled;
   }
 
-  /** Uses a token, and has a refusal judged. Returns the first use. */
+  /** Uses a token, and has a refusal judged or the claims applied. Returns the first use. */
   async #check({ id, userId }: NamedToken, { isRequested }: { isRequested: boolean }): Promise<TokenUse> {
-    const use = await this.useToken({ user_id: userId, token_id: id }, isRequested ? 'operator' : 'periodic');
+    const { use, sources } = await this.#use({ user_id: userId, token_id: id }, isRequested ? 'operator' : 'periodic');
+    // A sign-on may have replaced the token meanwhile, and its claims are newer.
+    const standing = this.#options.state().users.get(userId)?.standing;
+    if (sources.length > 0 && standing?.token?.id === id) await this.#departments.apply(standing.subject, sources);
     if (resultOf(use.fault) === 'refused') await this.#judge.judge(id, use, { isRequested });
     return use;
   }
@@ -275,9 +334,12 @@ export class SignOnChecks {
     return tokensOn(healths, state());
   }
 
-  async #useAnywhere({ id, userId, tracker }: NamedToken): Promise<TokenUse> {
+  async #useAnywhere(
+    { id, userId, tracker }: Pick<NamedToken, 'id' | 'userId' | 'tracker'>,
+    value?: Requirement,
+  ): Promise<TokenUse> {
     const { number, channels } = this.#options;
-    const token = { user_id: userId, token_id: id };
+    const token = { user_id: userId, token_id: id, ...(value && { value }) };
     const use =
       tracker === number
         ? this.useToken(token, 'inquiry')

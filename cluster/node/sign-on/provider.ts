@@ -40,9 +40,17 @@ export interface RefreshToken {
 export interface Redeemed {
   /** The ID token's claims, completed by those of userinfo. */
   readonly claims: IDToken;
+  /** The ID token's claims, and then those of userinfo if they were read. */
+  readonly sources: readonly Claims[];
   /** Why the settings do not admit this person, or null. */
   readonly refusal: ProviderError | null;
   readonly token: RefreshToken | null;
+}
+
+interface CheckOptions {
+  readonly subject: string;
+  readonly onRotated: (next: string) => void;
+  readonly onClaims: (sources: readonly Claims[]) => void;
 }
 
 interface Connection {
@@ -96,6 +104,7 @@ export class Provider {
       const userinfo = isComplete ? {} : await this.#userinfo(connection, config, response.access_token, claims.sub);
       return {
         claims: userinfo instanceof ProviderError ? claims : ({ ...userinfo, ...claims } as IDToken),
+        sources: userinfo instanceof ProviderError ? [claims] : [claims, userinfo],
         refusal: judgeClaims(requirements, claims, userinfo),
         // RFC 6749 §5.1: a response without `scope` has granted what was requested.
         token: response.refresh_token ? { token: response.refresh_token, scope: response.scope || scope } : null,
@@ -106,11 +115,9 @@ export class Provider {
   /**
    * Uses a refresh token. Returns null if the provider confirms its account, and otherwise the refusal or the failure.
    * @param onRotated gets the token to use next, before any further request.
+   * @param onClaims gets the claims that were read, as in `Redeemed.sources`.
    */
-  check(
-    { token, scope }: RefreshToken,
-    { subject, onRotated }: { subject: string; onRotated: (next: string) => void },
-  ): Promise<ProviderError | null> {
+  check({ token, scope }: RefreshToken, { subject, onRotated, onClaims }: CheckOptions): Promise<ProviderError | null> {
     const checking = this.#use(async (connection) => {
       const { checkConfig, formerScope, metadata } = connection;
       const refreshing = refresh(connection, token, scope ?? formerScope);
@@ -123,9 +130,11 @@ export class Provider {
       // Google leaves `hd` out of a refreshed ID token.
       const requirements = requirementsOf(this.settings).filter(({ claim }) => claim !== 'hd');
       const claims = response.claims();
+      onClaims([claims ?? {}]);
       const hasNoSource = claims === undefined && metadata.userinfo_endpoint === undefined;
       if (hasNoSource || whyNotAdmitted(requirements, [claims ?? {}]) === null) return null;
       const userinfo = await this.#userinfo(connection, checkConfig, response.access_token, subject);
+      if (!(userinfo instanceof ProviderError)) onClaims([claims ?? {}, userinfo]);
       return judgeClaims(requirements, claims ?? {}, userinfo);
     });
     return checking.catch((error: ProviderError) => error);

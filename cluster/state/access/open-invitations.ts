@@ -3,17 +3,33 @@
 import type { InvitationRow } from '../../../codec/tracker/people-api.ts';
 import { compareText } from '../base/sorted-list.ts';
 import { isPastDate } from '../model/clock.ts';
-import type { Group, Invitation } from '../model/records.ts';
+import type { Group, Invitation, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { isGroupManager } from './guards.ts';
 
 /** Returns the invitations to a group. Only its owner, its admins and the operators can have created any. */
 export function invitationsInto(state: State, group: Group): Invitation[] {
-  const managers = group.members.items().filter(({ user, role }) => user === group.owner || role === 'admin');
   const operators = state.operators.keys().sort((a, b) => compareText(a.id, b.id));
-  const makers = new Set([...managers.map(({ user }) => user), ...operators]);
+  const makers = new Set([...invitingManagersOf(state, group), ...operators]);
   return [...makers].flatMap((user) =>
     [...user.invitations.values()].filter((invitation) => invitation.groups.includes(group)),
   );
+}
+
+/**
+ * Returns a group's owner and admins by id, or at least those who have an invitation. It reads the shorter of two
+ * lists, because the end of a following calls it for each of 2,000 members.
+ */
+function invitingManagersOf({ invitations }: State, group: Group): User[] {
+  if (group.members.size <= invitations.size)
+    return group.members.items().flatMap(({ user, role }) => (user === group.owner || role === 'admin' ? user : []));
+  const makers = new Set(
+    invitations
+      .values()
+      .filter(({ groups }) => groups.includes(group))
+      .map(({ maker }) => maker),
+  );
+  return [...makers].filter((user) => isGroupManager(group, user)).sort((a, b) => compareText(a.id, b.id));
 }
 
 /** Reports whether an invitation is used up or has expired. */

@@ -5,6 +5,7 @@ import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import type { JobKey } from '../model/jobs.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { departmentsOf } from './departments.ts';
 import { listOfNames, notAPerson, requireGroup } from './guards.ts';
 
 /**
@@ -50,8 +51,17 @@ export function requireSubjectExists(state: State, of: NameSubject): void {
   if (of.kind === 'group') requireGroup(state, of.id);
 }
 
-/** Reports whether the user joined the group, was added by somebody trusted, or has since created a folder for it. */
-export function hasAcceptedGroup(group: Group, user: User): boolean {
+/**
+ * Reports whether the user joined the group, was added by somebody trusted, has since created a folder for it, or has
+ * accepted a department that it follows.
+ */
+export function hasAcceptedGroup(state: State, group: Group, user: User): boolean {
   if (group.members.get(user.id)?.added?.isTrusted !== false) return true;
+  if (hasAcceptedDepartment(state, group, user)) return true;
   return user.daemons.items().some(({ folders }) => folders.some((folder) => folder.group === group));
+}
+
+/** Reports whether the user has accepted one of the group's departments. The provider's value needs no consent. */
+export function hasAcceptedDepartment(state: State, group: Group, user: User): boolean {
+  return departmentsOf(state, group, user).some(({ source }) => !source || hasAcceptedGroup(state, source, user));
 }

@@ -8,6 +8,8 @@ import { SIGN_ON_PERIOD_MS, UNCHECKED_PERIOD_MS } from '../base/limits.ts';
 import type { Session, User } from '../model/records.ts';
 import type { Provider } from '../model/sign-on.ts';
 import type { State } from '../model/state.ts';
+import { membersWithoutValue } from './departments.ts';
+import { listOfNames } from './guards.ts';
 
 /** @throws MtError FORBIDDEN if the cluster has no provider. */
 export function requireProvider({ signOn }: State): Provider {
@@ -60,6 +62,15 @@ export function refusedTokensWarningOf({ signOn }: State): string | null {
   if (size === 0) return null;
   const accounts = size === 1 ? '1 account' : `${size} accounts`;
   return `The provider refuses ${accounts} and confirms no older sign-on, so a leaver cannot be recognised. Each keeps its access for up to seven days, and lapses unless it is confirmed or signs on again. To stop a leaver now: mt operator suspend <user_id>`;
+}
+
+/** Returns the warning that people stay in a group although the provider has taken its value from them, or null. */
+export function missingValuesWarningOf(state: State): string | null {
+  const names = state.followings
+    .from(null)
+    .flatMap(({ group }) => membersWithoutValue(state, group).map(({ id }) => `${id} in ${group.id}`));
+  if (names.length === 0) return null;
+  return `The provider has taken a group's value from some people, and confirms it for nobody else. It may have been renamed, so they keep their access: ${listOfNames(names)}. After a rename, run: mt trackerd sso set --group GROUP=CLAIM=VALUE. If they have left: mt operator remove_member <group_id> <user_id>`;
 }
 
 export function signOnOfferOf({ signOn, gateway }: State): SignOnOffer | null {

@@ -35,6 +35,7 @@ import {
   LOST_TOKENS_MAX,
   providerProblemSchema,
   providerSchema,
+  requirementSchema,
   unconfirmedSchema,
   verdictSchema,
 } from '../../../codec/tracker/sign-on-api.ts';
@@ -160,6 +161,14 @@ export const clusterPayloads = {
       v.maxLength(LOST_TOKENS_MAX),
     ),
   }),
+  /** What the provider says about an account and the value that a group follows. */
+  sso_value: addedIn(RULES_SINCE.following, {
+    user_id: idSchema,
+    subject: verdictSchema.entries.subject,
+    group_id: idSchema,
+    value: requirementSchema,
+    status: v.picklist(['given', 'missing', 'gone']),
+  }),
   sso_outage: addedIn(RULES_SINCE.signOn, { problem: v.nullable(providerProblemSchema) }),
 
   // A recovery puts these into the new cluster's log (cluster/persistence/recover.ts).
@@ -217,6 +226,8 @@ export const clusterPayloads = {
   grant_membership: addedIn(RULES_SINCE.displayNames, addingEntries),
   assign_display_name: addedIn(RULES_SINCE.displayNames, namingEntries),
   sso_set: addedIn(RULES_SINCE.signOn, { ...providerSchema.entries, same_subjects: v.boolean() }),
+  /** Makes a group follow a value of a claim, or with null stops that. */
+  sso_group: addedIn(RULES_SINCE.following, { group_id: idSchema, value: v.nullable(requirementSchema) }),
   sso_off: addedIn(RULES_SINCE.signOn, {}),
   sso_exempt: addedIn(RULES_SINCE.signOn, { user_id: idSchema, on: v.boolean() }),
 } as const;

@@ -110,6 +110,10 @@ interface DaemonParams extends UserParams {
 interface GroupParams {
   readonly group_id: string;
 }
+/** Names the department that has caused a change of membership, if one has: a group's id, or PROVIDER. */
+export interface Through {
+  readonly via?: string;
+}
 interface FileParams extends GroupParams {
   readonly file_name: string;
   /** The file's path is hidden or long (model/entry.ts). */
@@ -157,12 +161,25 @@ export type StateEvent =
   | ({ readonly type: 'group_created' | 'join_requested' | 'request_withdrawn' | 'request_rejected' } & GroupParams &
       UserParams)
   /** `role`: present if the user was added, and did not join. */
-  | ({ readonly type: 'member_joined'; readonly role?: Role } & GroupParams & UserParams)
+  | ({ readonly type: 'member_joined'; readonly role?: Role } & GroupParams & UserParams & Through)
+  /** `role` is null once the group no longer follows the department. `value` is the provider's, as `CLAIM=VALUE`. */
+  | ({
+      readonly type: 'following_changed';
+      readonly via: string;
+      readonly role: Role | null;
+      readonly value?: string;
+    } & GroupParams)
+  /** Since rules 13: no department removes this member, or adds this person. */
+  | ({ readonly type: 'member_kept' | 'member_excluded' } & GroupParams & UserParams)
+  /** Whether the provider gives the account the value that the group follows. */
+  | ({ readonly type: 'value_changed'; readonly status: 'given' | 'missing' | 'gone' } & GroupParams & UserParams)
   | ({ readonly type: 'user_named'; readonly display_name: string | null } & UserParams)
   | ({ readonly type: 'group_named'; readonly display_name: string | null } & GroupParams)
   | { readonly type: 'server_named'; readonly display_name: string | null }
   /** All shares of the user in the group have ended: cut its transfers. The group has a new epoch. */
-  | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & GroupParams & UserParams)
+  | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & GroupParams &
+      UserParams &
+      Through)
   /**
    * Its copies in the group no longer count. `barred`: it is still logged in; cut its transfers there. The group then
    * has a new epoch.
@@ -178,7 +195,7 @@ export type StateEvent =
   | ({ readonly type: 'archiving_changed'; readonly archived: boolean } & GroupParams)
   | ({ readonly type: 'storing_changed'; readonly stored: GroupStoreStatus } & GroupParams)
   | ({ readonly type: 'store_code_made' } & UserParams)
-  | ({ readonly type: 'role_changed'; readonly role: Role } & GroupParams & UserParams)
+  | ({ readonly type: 'role_changed'; readonly role: Role } & GroupParams & UserParams & Through)
   /** `user_id` is the lock holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & GroupParams & UserParams)
   /**

@@ -65,6 +65,9 @@ export const TABLE = {
   redemption: 94,
   provider: 95,
   standing: 96,
+  following: 110,
+  groupExclusion: 111,
+  claimValue: 112,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */
@@ -323,7 +326,15 @@ interface Added {
   readonly at: number;
   /** Whether the adding user could already put files on the member's computers, or is an administrator. */
   readonly isTrusted: boolean;
+  /** The department that has brought the member, if one has. `by` is then the group's owner. Since rules 13. */
+  readonly through?: string;
 }
+
+/**
+ * How a member belongs to a group. An `indirect` member is removed on leaving the last of their departments. A
+ * `direct` member stays, but becomes indirect if the group starts to follow their department. A `kept` member never does.
+ */
+export const TIES = ['direct', 'indirect', 'kept'] as const;
 
 /** The record of one user's membership and role in one group. */
 export class Member extends StateRecord {
@@ -334,6 +345,9 @@ export class Member extends StateRecord {
   role: Role;
   /** Null: the user created the group, or joined it. Set before it is added to the state. */
   added: Added | null = null;
+  tie: (typeof TIES)[number] = 'direct';
+  /** Whether an indirect member's role was set by hand, so that no department changes it. */
+  hasOwnRole = false;
 
   constructor(group: Group, user: User, joined: number, role: Role = 'member') {
     super();
@@ -350,7 +364,17 @@ export class Member extends StateRecord {
 
   row(): Row {
     const row = [TABLE.member, this.group.id, this.user.id, this.joined];
-    const { added } = this;
+    const { added, tie, hasOwnRole } = this;
+    if (tie !== 'direct' || added?.through !== undefined) {
+      const addition = [
+        added?.by ?? '',
+        added?.at ?? 0,
+        added?.isTrusted ?? false,
+        added !== null,
+        added?.through ?? '',
+      ];
+      return [...row, this.isReader, this.role === 'admin', ...addition, tie, hasOwnRole];
+    }
     if (added) return [...row, this.isReader, this.role === 'admin', added.by, added.at, added.isTrusted];
     if (this.role === 'admin') return [...row, false, true];
     return this.isReader ? [...row, true] : row;

@@ -25,6 +25,7 @@ import { DisplayNames } from './display-names.ts';
 import { Entries } from './entries.ts';
 import { type File, NO_STAMP } from './entry.ts';
 import { Events } from './events.ts';
+import { Followings } from './following.ts';
 import { GatewayRecords } from './gateway-records.ts';
 import { Jobs } from './jobs.ts';
 import { Keepers } from './keepers.ts';
@@ -102,6 +103,7 @@ export class State extends Callers {
     JSON.stringify(onlyCopies),
   ]);
   readonly signOn = new SignOn(this.records);
+  readonly followings = new Followings(this.records);
   readonly displayNames = new DisplayNames(this.records);
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_RULES_1, filesPerUser: FILES_PER_USER_DEFAULT };
@@ -342,6 +344,7 @@ export class State extends Callers {
     invariant(group.members.size + group.requests.size === 0, 'a group ends empty');
     invariant(group.storeMember === null, 'a group ends without the store');
     if (group.storeChoice) this.records.delete(group.storeChoice);
+    this.followings.removeGroup(group);
     for (const retirement of group.retirements?.values() ?? []) this.records.delete(retirement);
     for (const byUser of [group.watchRules, group.watchMarks])
       for (const record of byUser?.values() ?? []) this.records.delete(record);

@@ -14,6 +14,7 @@ import {
   requireSession,
 } from '../access/guards.ts';
 import { isLastFullMember } from '../access/guest-rights.ts';
+import { seesPaths } from '../access/operator.ts';
 import { isSecondFactorRequired } from '../access/second-factor.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
@@ -26,6 +27,7 @@ import { receiversOf } from '../tree/confirmers.ts';
 import { contentsBeingReleased } from '../tree/holding-jobs.ts';
 import { appRowOf } from './app-queries.ts';
 import { type DamagedIn, firstFiles } from './copy-queries.ts';
+import { type Affected, affectedByLeaving, alsoOf } from './department-departures.ts';
 import { FilePage } from './file-pages.ts';
 import { type Departure, type LossViewer, lostFiles, otherLosses } from './losses.ts';
 import { allPiecesServable, nextPageKey, type ParamsOf, requireGroupAsMember, requireMemberIn } from './queries.ts';
@@ -182,14 +184,38 @@ export function listLastCopies(
   const user = user_id === caller.id ? caller : requireManagedMember(group, caller, user_id).user;
   const others = other_user_ids.map((id) => requireManagedMember(group, caller, id).user);
   const departure = withOtherLeavers(departureOf(group, user, fingerprint), others);
-  const alone = lostFiles(state, departure, { servablePiecesOf, damagedIn: withReleased(state, damagedIn) });
+  const affected = fingerprint === null ? affectedByLeaving(state, group, [user, ...others]) : [];
+  const departures = [departure, ...departuresFrom(affected)];
+  const isVisible = (left: Group): boolean => left === group || seesPaths(requireSession(state, actor), left);
+
+  // The cursor of a following group's file begins with that group's id. No name has a slash.
+  const [afterGroup = '', afterName = ''] = after?.includes('/') ? after.split('/') : ['', after ?? ''];
+  const keyOf = (left: Group): string => (left === group ? '' : left.id);
   const page = new FilePage<File>(limit);
-  page.fill(alone.files(after ? nameAfter(after) : ''));
+  const lostCounts = new Map<Group, number>();
+  for (const each of departures) {
+    if (keyOf(each.group) < afterGroup || (page.isFull && after !== null)) continue;
+    const alone = lostFiles(state, each, { servablePiecesOf, damagedIn: withReleased(state, damagedIn) });
+    if (after === null && each !== departure) lostCounts.set(each.group, alone.count);
+    if (page.isFull || !isVisible(each.group)) continue;
+    page.fill(alone.files(after && keyOf(each.group) === afterGroup ? nameAfter(afterName) : ''));
+  }
+
+  const unnamed = [...lostCounts].reduce((sum, [left, count]) => (isVisible(left) ? sum : sum + count), 0);
   return {
     files: page.rows.map(onlyCopyOf),
-    next: page.next(({ name }) => name),
-    ...(after === null && otherLosses(state, [departure], viewer)),
+    next: page.next((file) => (file.group === group ? file.name : `${file.group.id}/${file.name}`)),
+    ...(unnamed > 0 && { unnamed }),
+    ...(after === null && otherLosses(state, departures, { ...viewer, seesPaths: isVisible })),
+    ...(after === null && alsoOf(affected, lostCounts)),
   };
+}
+
+/** Returns a departure for each group that somebody leaves. */
+export function departuresFrom(affected: readonly Pick<Affected, 'group' | 'leavers'>[]): Departure[] {
+  return affected.flatMap(({ group, leavers: [first, ...others] }) =>
+    first ? withOtherLeavers(departureOf(group, first), others) : [],
+  );
 }
 
 /** Returns the departure of one of a user's computers or, with a null `fingerprint`, of the member. */

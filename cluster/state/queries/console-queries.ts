@@ -5,6 +5,7 @@ import { idMatcherOf } from '../../../codec/search.ts';
 import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { OperatorGroup, OperatorLink, Person } from '../../../codec/tracker/operator-rpc.ts';
 import { archivedField } from '../access/archived.ts';
+import { followsOf } from '../access/departments.ts';
 import { requireSession } from '../access/guards.ts';
 import { guestField } from '../access/guest-rights.ts';
 import { hasOperatorAuthenticator, requireOperator, seesPaths } from '../access/operator.ts';
@@ -118,6 +119,7 @@ export function listAllGroups(state: State, actor: Actor, { part, ...params }: O
       stored,
       ...storeProblemField(state, group),
       ...archivedField(group),
+      ...followsOf(state, group),
       on_server: isServer === null && state.store === null ? null : isAll ? 'all' : there > 0 ? 'part' : 'none',
     };
   });

@@ -6,10 +6,11 @@ import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import type { LeavingPlan, RemovalPlan, RetirementPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
+import { invitationsReaching, leavesWith, managedDepartmentsOf } from '../access/departments.ts';
 import { isGroupManager, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
 import { requireNonGuest, strandedGuests } from '../access/guest-rights.ts';
 import { nextOwnerOf, requireNoInheritingReader } from '../access/next-owner.ts';
-import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
+import { invitationRowOf, isInvitationExhausted } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
 import { compareText } from '../base/sorted-list.ts';
@@ -24,9 +25,10 @@ import {
   type User,
 } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { departureOf, onlyCopyOf } from './computer-queries.ts';
+import { departureOf, departuresFrom, onlyCopyOf } from './computer-queries.ts';
 import { firstFiles, type SoleCopies } from './copy-queries.ts';
-import { type LossViewer, lostFiles, otherLosses } from './losses.ts';
+import { affectedByLeaving, alsoOf } from './department-departures.ts';
+import { type Departure, type LossViewer, lostFiles, otherLosses } from './losses.ts';
 import type { IsServer } from './receivers.ts';
 import { fileTallies, sumTallies } from './totals.ts';
 
@@ -167,13 +169,35 @@ export function planLeaving(state: State, group: Group, userId: string, viewer: 
   if (user === group.owner) {
     throw new MtError('INVALID_ARGUMENT', `${user.id} owns ${group.id}`, 'Give the group another owner first.');
   }
-  const departure = departureOf(group, user);
+  const affected = affectedByLeaving(state, group, [user]);
+  const departures = [departureOf(group, user), ...departuresFrom(affected)];
+  const { lostCounts, ...losses } = planDepartures(state, departures, viewer);
   return {
-    ...makeNamer(viewer)(group, withRecorded(state, group, user, lostFiles(state, departure, viewer))),
-    ...otherLosses(state, [departure], viewer),
+    ...losses,
+    ...alsoOf(affected, lostCounts),
+    ...managedDepartmentsOf(state, group, user),
     ended_links: countUnexpired(linksOf(state, user, [group])),
-    ...invitationEffects(state, user, invitationsInto(state, group), viewer),
-    still_in: groupsOf(user).flatMap((other) => (other === group ? [] : other.id)),
+    ...invitationEffects(state, user, invitationsReaching(state, group), viewer),
+    still_in: groupsOf(user).flatMap((other) => (lostCounts.has(other) ? [] : other.id)),
+  };
+}
+
+/** Previews what members' departures lose. `lostCounts` has the number of files for each of their groups. */
+export function planDepartures(state: State, departures: readonly Departure[], viewer: Viewer) {
+  const name = makeNamer(viewer);
+  const lostCounts = new Map<Group, number>();
+  const all = departures.map((departure) => {
+    const { group, leaver } = departure;
+    const lost = withRecorded(state, group, leaver!, lostFiles(state, departure, viewer));
+    lostCounts.set(group, lost.count);
+    return name(group, lost);
+  });
+  const unnamed = sum(all.map((copies) => copies.unnamed ?? 0));
+  return {
+    only_copies: all.flatMap(({ only_copies }) => only_copies),
+    ...(unnamed > 0 && { unnamed }),
+    ...otherLosses(state, departures, viewer),
+    lostCounts,
   };
 }
 
@@ -237,8 +261,10 @@ export function otherManagedGroups(
   { manager, user, group }: { readonly manager: User; readonly user: User; readonly group: Group },
 ): { still_in?: string[] } {
   if (state.version < RULES_SINCE.operators) return {};
+  const isLeftToo = (other: Group): boolean =>
+    state.followings.find(other, group) !== undefined && leavesWith(state, other.members.get(user.id), group);
   const still_in = groupsOf(user).flatMap((other) =>
-    other !== group && isGroupManager(other, manager) ? other.id : [],
+    other !== group && isGroupManager(other, manager) && !isLeftToo(other) ? other.id : [],
   );
   return still_in.length > 0 ? { still_in } : {};
 }

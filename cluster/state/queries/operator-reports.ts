@@ -3,6 +3,7 @@
 
 import { idMatcherOf } from '../../../codec/search.ts';
 import type { Access, GroupChanges, GroupUsage } from '../../../codec/tracker/operator-reports.ts';
+import { viaOf } from '../access/departments.ts';
 import { requireGroup } from '../access/guards.ts';
 import { guestField } from '../access/guest-rights.ts';
 import { requireOperator } from '../access/operator.ts';
@@ -116,6 +117,7 @@ function accessOf(state: State, user: User, group: Group | null, nowMs: number):
     group_id: group?.id ?? null,
     group_name: group && state.displayNames.get({ kind: 'group', id: group.id }),
     role: group && (group.owner === user ? 'owner' : group.members.get(user.id)!.role),
+    ...viaOf(state, group?.members.get(user.id)),
     links: links.filter(({ isExpired, terms }) => !isExpired && !isPastDate(terms, nowMs)).length,
     app_passwords: apps.filter(({ terms }) => !isPastDate(terms, nowMs)).length,
   };

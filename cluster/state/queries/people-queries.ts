@@ -29,7 +29,7 @@ export function listOwnGroups(state: State, actor: Actor, { after, limit: reques
         display_name: state.displayNames.get({ kind: 'group', id: group.id }),
         added: null,
         ...additionOf(state, group.members.get(user.id)),
-        arrives_unasked: hasAcceptedGroup(group, user),
+        arrives_unasked: hasAcceptedGroup(state, group, user),
       }),
     ),
     next: nextPageKey(groups, limit, ({ id }) => id),

@@ -10,6 +10,7 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import type { Params } from '../../../codec/wire/rpc-types.ts';
 import { archivedField } from '../access/archived.ts';
+import { followingFieldsOf, viaOf } from '../access/departments.ts';
 import {
   isGroupManager,
   isRetiredFrom,
@@ -91,12 +92,21 @@ export function listGroups(state: State, actor: Actor, { after, limit: requested
 /** Returns the field `added`, which names who added the member, if anybody did. */
 export function additionOf({ displayNames }: State, member: Member | undefined): { added?: Addition } {
   if (!member?.added) return {};
-  const { by, at } = member.added;
-  return { added: { user_id: by || null, display_name: displayNames.get({ kind: 'user', id: by }), at } };
+  const { by, at, through } = member.added;
+  const display_name = displayNames.get({ kind: 'user', id: by });
+  return { added: { user_id: by || null, display_name, at, ...(through && !member.user.isGuest && { through }) } };
 }
 
-export function listMembers(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
+/** Rows per page of a group that follows others. The page fits in a frame even if each member has every department. */
+const ROWS_WITH_DEPARTMENTS_MAX = 100;
+
+export function listMembers(
+  state: State,
+  actor: Actor,
+  { group_id, after, limit: requested }: PageParams & GroupParams,
+) {
   const group = requireGroupAsMember(state, actor, group_id);
+  const limit = state.followings.of(group).length > 0 ? Math.min(requested, ROWS_WITH_DEPARTMENTS_MAX) : requested;
   const members = group.members.page(after, limit);
   const isColleague = !requireSession(state, actor).daemon.user.isGuest;
   return {
@@ -110,8 +120,10 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
       ...(isColleague && user.isLapsed && { lapsed: true as const }),
       online: user.onlineCount > 0,
       ...state.displayNames.field('user', user.id),
+      ...(isColleague && viaOf(state, group.members.get(user.id))),
     })),
     created_at: group.createdAt,
+    ...(isColleague && followingFieldsOf(state, group)),
     everyone_edits: group.everyoneEdits,
     ...storedField(state, group),
     ...archivedField(group),

@@ -124,7 +124,7 @@ export async function makeInvitation(
     life_ms,
     ...(role === 'reader' && { reader: true as const }),
   };
-  const { expires_at } = await client.command(method, payload, callOptions(rest));
+  const { expires_at, followed_by } = await client.command(method, payload, callOptions(rest));
 
   // The inviter is warned if another computer could not reach the trackers that the code names.
   const outer = ownCluster(client).trackers.filter(({ host }) => !isLoopback(host));
@@ -137,6 +137,7 @@ export async function makeInvitation(
     ...(isForGuest && { guest: true as const }),
     uses,
     expires_at,
+    ...(followed_by && { followed_by }),
   };
   if (outer.length === 0) return { ...made, here_only: true };
   return { ...made, ...(!isReachable && { unanswered: outer.map(formatAddress) }) };

@@ -105,13 +105,28 @@ export function membershipHandlers(
   context: AccountContext & Partial<Pick<ControlContext, 'folders'>>,
 ): ControlHandlers<'list_last_copies' | 'plan_store_off' | 'remove_member' | 'remove_members' | 'leave_group'> {
   const { client, folders, session } = context;
-  const unpublishedIn = (group_id: string, wait: CallSettings, signal: AbortSignal): Promise<Unpublished> =>
-    findUnpublished(folders?.of(group_id).filter(({ record }) => record.isActive) ?? [], { ...wait, signal });
+  const unpublishedIn = (
+    groupIds: readonly string[],
+    wait: CallSettings,
+    signal: AbortSignal,
+  ): Promise<Unpublished> => {
+    const active = groupIds.flatMap((id) => folders?.of(id) ?? []).filter(({ record }) => record.isActive);
+    return findUnpublished(active, { ...wait, signal });
+  };
+  /** Previews the user's own departure, which also ends the folders of the groups that they leave with this one. */
+  const ownDeparture = async (leavers: Leavers, wait: CallSettings, signal: AbortSignal) => {
+    const unpublished = await unpublishedIn([leavers.group_id], wait, signal);
+    const copies = await lastCopies(context, leavers, wait);
+    const further = copies.also?.flatMap(({ group_id, left }) => (left > 0 ? group_id : [])) ?? [];
+    if (further.length === 0) return { ...unpublished, ...copies };
+    return { ...(await unpublishedIn([leavers.group_id, ...further], wait, signal)), ...copies };
+  };
   return {
-    list_last_copies: async ({ group_id, user_id, other_user_ids, ...rest }, { signal }) => ({
-      ...(user_id === session.userId && (await unpublishedIn(group_id, callOptions(rest), signal))),
-      ...(await lastCopies(context, { group_id, user_id, other_user_ids }, callOptions(rest, signal))),
-    }),
+    list_last_copies: ({ group_id, user_id, other_user_ids, ...rest }, { signal }) => {
+      const leavers = { group_id, user_id, other_user_ids };
+      const wait = callOptions(rest, signal);
+      return user_id === session.userId ? ownDeparture(leavers, wait, signal) : lastCopies(context, leavers, wait);
+    },
     plan_store_off: ({ group_id, ...rest }, { signal }) =>
       client.read('plan_store_off', { group_id }, callOptions(rest, signal)),
     remove_member: ({ group_id, user_id, ...rest }) =>
@@ -128,17 +143,13 @@ export function membershipHandlers(
     },
     leave_group: async ({ group_id, yes, ...rest }, { signal }) => {
       const wait = callOptions(rest);
-      const unpublished = await unpublishedIn(group_id, wait, signal);
-      if (signal.aborted) throw new MtError('CANCELLED', `You have not left ${group_id}`);
-      const list = async (): Promise<OnlyCopies> => {
-        const copies = await lastCopies(context, { group_id, user_id: session.userId }, wait);
-        if (!yes) await requireHarmlessLeave(context, group_id, { ...copies, ...unpublished }, wait);
-        return copies;
+      const list = async () => {
+        const preview = await ownDeparture({ group_id, user_id: session.userId }, wait, signal);
+        if (signal.aborted) throw new MtError('CANCELLED', `You have not left ${group_id}`);
+        if (!yes) await requireHarmlessLeave(context, group_id, preview, wait);
+        return preview;
       };
-      const left = await endMembership(list, (condition) =>
-        client.command('leave_group', { group_id, ...condition }, wait),
-      );
-      return { ...left, ...unpublished };
+      return await endMembership(list, (condition) => client.command('leave_group', { group_id, ...condition }, wait));
     },
   };
 }
@@ -162,7 +173,7 @@ async function requireHarmlessLeave(
 }
 
 /** Refuses a departure about which `mt` would ask. @throws MtError NEEDS_ATTENTION */
-function requireNoLoss(preview: LossPreview): void {
+export function requireNoLoss(preview: LossPreview): void {
   const losses = lossSections(preview).map(({ text }) => asSentence(text));
   if (losses.length > 0) throw unconfirmedError(losses.join(' '));
 }
@@ -172,10 +183,10 @@ function requireNoLoss(preview: LossPreview): void {
  * not.
  * @throws MtError
  */
-export async function endMembership<R>(
-  list: () => Promise<OnlyCopies>,
+export async function endMembership<R, P extends LossPreview & Pick<OnlyCopies, 'only_copies'>>(
+  list: () => Promise<P>,
   send: (condition: { last_copies?: LastCopies }) => Promise<R>,
-): Promise<R & OnlyCopies> {
+): Promise<R & P> {
   for (let attempt = 1; ; attempt++) {
     const copies = await list();
     const last_copies = lastCopiesCondition(copies.only_copies, copies.unnamed);

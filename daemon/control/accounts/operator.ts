@@ -7,6 +7,7 @@ import type { operatorApi } from '../../../codec/control/operator-api.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { AuditRow } from '../../../codec/tracker/audit-rpc.ts';
+import type { GuestPlan } from '../../../codec/tracker/following-rpc.ts';
 import { guestNames } from '../../../codec/tracker/guest-text.ts';
 import { countOnlyCopies, type LossPreview } from '../../../codec/tracker/losses.ts';
 import { unconfirmedError } from '../../../codec/unconfirmed.ts';
@@ -102,7 +103,9 @@ export function operatorHandlers(deps: AccountContext): ControlHandlers<keyof ty
     operator_remove_member: async ({ group_id, user_id, dry_run, ...request }) => {
       const plan = await client.read('plan_leaving', { group_id, user_id }, callOptions(request));
       if (dry_run) return plan;
-      requireAccepted(request, { groups: [{ group_id, ends: false, ...plan }] });
+      const further = losingGroupsOf(plan);
+      const unnamed = further.reduce((count, group) => count - group.unnamed, countOnlyCopies(plan));
+      requireAccepted(request, { groups: [{ group_id, ends: false, unnamed, losses: plan.losses }, ...further] });
       await sendConfirmed('operator_remove_member', { group_id, user_id, yes: request.yes === true }, request);
       return plan;
     },
@@ -113,6 +116,8 @@ export function operatorHandlers(deps: AccountContext): ControlHandlers<keyof ty
     },
     operator_add_members: ({ group_id, user_ids, role, ...request }) =>
       sendConfirmed('operator_add_members', { group_id, user_ids, role }, request),
+    operator_keep_member: ({ group_id, user_id, role, ...request }) =>
+      sendConfirmed('operator_keep_member', { group_id, user_id, role }, request),
     operator_invite: async ({ otp, ...params }) => {
       await confirm({ otp, timeout_ms: params.timeout_ms });
       return makeInvitation(deps, 'operator_invite', params);
@@ -121,9 +126,12 @@ export function operatorHandlers(deps: AccountContext): ControlHandlers<keyof ty
       await confirm({ otp, timeout_ms: params.timeout_ms });
       return makeInvitation(deps, 'operator_invite_guest', params);
     },
-    operator_guest: async ({ user_id, on, ...request }) => {
+    operator_guest: async ({ user_id, on, dry_run, ...request }) => {
+      const plan = on ? await client.read('plan_guest', { user_id }, callOptions(request)) : {};
+      if (dry_run) return { user_id, guest: on, ...plan };
+      requireAccepted(request, { groups: losingGroupsOf(plan) });
       await sendConfirmed('operator_guest', { user_id, on }, request);
-      return { user_id, guest: on };
+      return { user_id, guest: on, ...plan };
     },
     operator_store: async ({ group_id, ...request }) => ({
       group_id,
@@ -173,6 +181,11 @@ interface Consequences {
     readonly ends: boolean;
     readonly guests?: readonly string[] | undefined;
   })[];
+}
+
+/** Returns the following groups of a departure, each with the number of files that it loses. */
+function losingGroupsOf({ also = [] }: GuestPlan) {
+  return also.map(({ group_id, lost_files }) => ({ group_id, ends: false, unnamed: lost_files }));
 }
 
 /** The maximum number of groups listed in an error message, whose length is limited. */

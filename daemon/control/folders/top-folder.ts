@@ -31,6 +31,7 @@ export function topFolderHandlers({
 
   const status = async (): Promise<TopFolderStatus> => {
     const records = (await folders.active()).map(({ record }) => record);
+    const { isArriving } = top;
     await top.probe();
     const { setting, state, outcome } = top;
     const waiting = outcome?.waiting.filter(({ group_id }) => !hasFolder(group_id)) ?? [];
@@ -49,6 +50,7 @@ export function topFolderHandlers({
       state,
       waiting,
       ...(renamed.length > 0 && { renamed }),
+      ...(isArriving && { is_arriving: true }),
       ...(left.length > 0 && { left_behind: left }),
       arrived: records.filter(({ isArrived }) => isArrived).map(({ groupId, path }) => ({ group_id: groupId, path })),
       folders: records

@@ -62,6 +62,7 @@ export class TopFolder {
   readonly #ticks: readonly Ticker[];
   #outcome: ProvisioningResult | null = null;
   #isQueued = false;
+  #isArriving = false;
   /** The last check has left something undone that may work later. */
   #isPending = false;
 
@@ -93,6 +94,11 @@ export class TopFolder {
   /** The result of the last check; null if there was none for this user and this top folder. */
   get outcome(): ProvisioningResult | null {
     return this.#outcome?.account.userId === this.#deps.folders.userId ? this.#outcome : null;
+  }
+
+  /** Whether a check is creating folders now. */
+  get isArriving(): boolean {
+    return this.#isArriving;
   }
 
   /** Queues a check, because the user may have gained or lost a group. */
@@ -210,13 +216,18 @@ export class TopFolder {
     const wasThere = hasTopMarker(setting.path);
     const before = this.outcome?.waiting ?? [];
     await this.followRenames(wait);
-    const outcome = await new Provisioner(this.#deps, account, setting, wait).run(acceptedId);
+    this.#isArriving = true;
+    const outcome = await new Provisioner(this.#deps, account, setting, wait).run(acceptedId).finally(() => {
+      this.#isArriving = false;
+    });
     for (const { group_id, error } of outcome.waiting) {
       if (error && !before.some((was) => was.group_id === group_id && was.error?.code === error.code))
         this.#deps.log.warn({ group: group_id, code: error.code }, error.message);
     }
     this.#outcome = outcome;
-    this.#isPending = !wasThere || outcome.waiting.some(({ cause }) => RETRIED.includes(cause));
+    // Accepting a department also accepts the groups that follow it, once the trackers know its folder.
+    const mayFollow = acceptedId !== null && account.groups.some(({ added }) => added?.through === acceptedId);
+    this.#isPending = !wasThere || mayFollow || outcome.waiting.some(({ cause }) => RETRIED.includes(cause));
   }
 
   async #readAccount(wait: CallSettings): Promise<Account> {

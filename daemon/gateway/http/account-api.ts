@@ -3,6 +3,7 @@
 
 import { operatorApi } from '../../../codec/control/operator-api.ts';
 import { computerHandlers } from '../../control/accounts/computers.ts';
+import { followingHandlers } from '../../control/accounts/following.ts';
 import { groupHandlers } from '../../control/accounts/groups.ts';
 import { invitingHandlers } from '../../control/accounts/invitations.ts';
 import { membershipHandlers } from '../../control/accounts/leaving.ts';
@@ -34,6 +35,7 @@ const METHODS = [
     'find_display_name',
     'set_display_name',
   ] as const),
+  ...(['follow_group', 'unfollow_group', 'keep_member'] as const),
   ...(['list_last_copies', 'plan_store_off', 'remove_member', 'leave_group'] as const),
   ...(['second_factor_status', 'new_second_factor', 'login_code', 'sso_status'] as const),
   ...(Object.keys(operatorApi) as (keyof typeof operatorApi)[]),
@@ -47,6 +49,7 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
   const all = {
     ...commandHandlers(parts),
     ...groupHandlers(parts),
+    ...followingHandlers(parts),
     ...computerHandlers(parts),
     ...membershipHandlers(parts),
     ...invitingHandlers(parts),

@@ -11,8 +11,8 @@ export type ReadParams<M extends keyof TrackerApi> = Omit<
   'session' | 'after' | 'limit' | 'columns'
 >;
 
-/** The type of the rows in a listing's result. */
-export type RowsOf<R> = Extract<R[keyof R], readonly unknown[]>;
+/** The type of the rows in a listing's result. They are its first list, and any further list is optional. */
+export type RowsOf<R> = { [K in keyof R]-?: R[K] extends readonly unknown[] ? R[K] : never }[keyof R];
 
 /** Waits two event loop iterations, by which time a request queued in the current iteration has been written. */
 export async function untilSent(): Promise<void> {

@@ -190,6 +190,9 @@ const PAYLOADS: Payloads = {
   grant_membership: { ...G, user_id: 'bob', role: 'admin' },
   add_members: { ...G, user_ids: ['bob', 'cat'], from: 'h', role: 'member' },
   remove_members: { ...G, user_ids: ['bob', 'cat'] },
+  keep_member: { ...G, user_id: 'bob', role: 'member' },
+  follow_group: { ...G, from: 'h', role: 'reader', except: ['cat'] },
+  unfollow_group: { ...G, from: 'h', stay: false, last_copies: 2 },
   set_display_name: { of: { kind: 'user', id: 'alice' }, display_name: 'Alice Müller' },
   assign_display_name: { of: { kind: 'server' }, display_name: 'Müller & Söhne' },
   store_code: { invitation_id: INVITATION, secret_hash: manifest_hash, life_ms: 3_600_000, beside: FINGERPRINT },
@@ -223,6 +226,9 @@ const PAYLOADS: Payloads = {
   operator_add_members: { ...G, user_ids: ['bob', 'zoe'], role: 'reader' },
   operator_invite: { ...G, invitation_id: INVITATION, secret_hash: manifest_hash, uses: 1, life_ms: 1_000 },
   operator_store: G,
+  operator_keep_member: { ...G, user_id: 'bob', role: 'member' },
+  operator_follow_group: { ...G, from: 'h', role: 'member', except: [] },
+  operator_unfollow_group: { ...G, from: 'h', stay: true },
   operator_resume: { user_id: 'zoe', login_code: { id: '3123456789ab', secret_hash: manifest_hash } },
   operator_reset_password: {
     user_id: 'zoe',
@@ -285,6 +291,8 @@ const PAYLOADS: Payloads = {
   sso_return: { user_id: 'yara', session: tokenOf('returned'), address: ADDRESS, remote: '192.0.2.7' },
   sso_exempt: { user_id: 'alice', on: true },
   sso_off: {},
+  sso_group: { ...G, value: { claim: 'groups', value: 'sales' } },
+  sso_value: { ...G, user_id: 'zoe', subject: 'sub zoe', value: { claim: 'groups', value: 'sales' }, status: 'given' },
   sso_unconfirmed: { tokens: [{ id: tokenOf('refresh'), unconfirmed: { kind: 'refused', problem: 'It is refused' } }] },
 };
 
@@ -314,6 +322,8 @@ const CLUSTER: readonly CommandType[] = [
   'remove_user',
   'sso_set',
   'sso_off',
+  'sso_group',
+  'sso_value',
   'sso_exempt',
   'sso_lapse',
   'sso_lose_tokens',

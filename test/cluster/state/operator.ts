@@ -10,7 +10,8 @@ export function asOperator<T extends CommandType>(world: StateWorld, type: T, pa
   return world.run('ops', type, payload);
 }
 
-function addOperator(world: StateWorld): void {
+/** Creates the operator `ops`. Registration must still be open. */
+export function addOperator(world: StateWorld): void {
   const password_version = world.people('ops').state.users.get('ops')!.password.version;
   const recovery_hashes = Array.from({ length: 10 }, (_, index) => secretHashOf(`recovery ${index}`));
   ok(world.run('ops', 'second_factor_on', { password_version, secret: secretHashOf('app'), step: 1, recovery_hashes }));

@@ -95,6 +95,8 @@ type ClusterCommand =
   | 'record_restore'
   | 'sso_set'
   | 'sso_off'
+  | 'sso_group'
+  | 'sso_value'
   | 'sso_exempt'
   | 'sso_lapse'
   | 'sso_lose_tokens'

@@ -15,6 +15,7 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
   const { runHistory } = await import('./history.ts');
   const { runStaffHistory } = await import('./staff.ts');
   const { runGuestHistory } = await import('./guests.ts');
+  const { runFollowingHistory } = await import('./following.ts');
   const { runJobHistory } = await import('./jobs.ts');
   const { runSignOnHistory } = await import('./sign-on.ts');
   const { runChecksHistory } = await import('./checks.ts');
@@ -23,6 +24,7 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
       await runHistory(seed);
       runStaffHistory(seed);
       runGuestHistory(seed);
+      runFollowingHistory(seed);
       runJobHistory(seed);
       runSignOnHistory(seed);
       await runChecksHistory(seed);
@@ -31,7 +33,9 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
       return false;
     }
   }
-  console.log(`${count} passed, 0 failed (histories of logins, staff, guests, jobs, sign-ons and their checks)`);
+  console.log(
+    `${count} passed, 0 failed (histories of logins, staff, guests, following, jobs, sign-ons and their checks)`,
+  );
   return true;
 }
 

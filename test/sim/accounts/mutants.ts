@@ -10,6 +10,8 @@ const OPERATORS = 'cluster/state/rules/cluster/admin.ts';
 const SIGN_ON = 'cluster/state/rules/accounts/sign-on.ts';
 const LAPSES = 'cluster/state/rules/accounts/lapses.ts';
 const INQUIRY = 'cluster/node/sign-on/inquiry.ts';
+const FOLLOWING = 'cluster/state/rules/groups/following.ts';
+const DEPARTMENTS = 'cluster/state/access/departments.ts';
 const CHECKS = 'cluster/node/sign-on/checks.ts';
 const KEEPER = 'cluster/node/sign-on/token-keeper.ts';
 const PROVIDER = 'cluster/state/rules/cluster/provider.ts';
@@ -64,6 +66,19 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ["guests: a guest's copy counts", 'cluster/state/queries/counted-copies.ts', 'isGuestComputer(daemon)', 'false'],
   ['guests: a new guest keeps its links', OPERATORS, "endLink(tx, link, 'forfeited');", ';'],
   ['guests: a removal strands guests unasked', OPERATORS, 'successor === undefined && !yes', 'false'],
+  // A project has the people of its departments, and nobody else through them.
+  ['following: a leaver stays', FOLLOWING, '    removeMember(tx, member, { via });', ''],
+  ['following: an excluded person returns', FOLLOWING, ' && !state.followings.isExcluded(group, user)', ''],
+  ['following: a department that ends keeps its last member', FOLLOWING, 'correctMembership(tx, own, user, event.group_id);', ';'],
+  ['following: whoever is added by name is direct', FOLLOWING, '  makeIndirect(state, member);\n}', '}'],
+  ['following: a role that was set by hand changes', FOLLOWING, '!member.hasOwnRole && ', ''],
+  ['following: a guest has a department', DEPARTMENTS, '  if (user.isGuest) return [];', ''],
+  ["following: a department's reader writes", DEPARTMENTS, ' && !source?.members.get(id)?.isReader', ''],
+  ['following: removing a department removes its people', OPERATORS, '{ stay: true }', '{ stay: false }'],
+  ['following: a new account inherits an exclusion', OPERATORS, '  state.followings.removeUser(user);', ''],
+  ['following: a copy ends an exclusion', 'cluster/state/rules/groups/additions.ts', 'group && state.followings.isExcluded(group, user)', 'false'],
+  ['following: the last one with a value is removed', 'cluster/state/rules/cluster/provider-values.ts', "status === 'gone' && isLast()", 'false'],
+  ['following: a restart makes everybody direct', 'cluster/state/stored-records.ts', 'oneOf(TIES, tie)', "'direct'"],
   // Only a password with the right reads a snapshot.
   ['jobs: every app password reads snapshots', APP_READS, 'if (!readsSnapshots)', 'if (false)'],
   ['jobs: a download continues in a new snapshot of that name', APP_READS, 'wanted.revision ?? revision', 'revision'],

@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert';
 import { forSafety } from '../../harness/safety.ts';
 import { SEED } from '../../harness/seed.ts';
 import { runChecksHistory } from './checks.ts';
+import { runFollowingHistory } from './following.ts';
 import { runGuestHistory } from './guests.ts';
 import { runHistory } from './history.ts';
 import { runJobHistory } from './jobs.ts';
@@ -62,6 +63,17 @@ test('a guest stays a guest, gains no role, sees only its own groups, and is nev
     for (const what of await forSafety(Promise.resolve(seed).then(runGuestHistory).catch(explain))) reached.add(what);
   }
   assert.is(reached.size, 8, `only these were reached: ${[...reached]}`);
+});
+
+test('every indirect member has a department, no excluded person is a member, and no newcomer is missed', async () => {
+  const reached = new Set<string>();
+  for (let seed = SEED; seed < SEED + 20; seed++) {
+    const explain = (error: Error) =>
+      Promise.reject(new Error(`npm run sim -- accounts --seed ${seed}: ${error.message}`));
+    for (const what of await forSafety(Promise.resolve(seed).then(runFollowingHistory).catch(explain)))
+      reached.add(what);
+  }
+  assert.is(reached.size, 6, `only these were reached: ${[...reached]}`);
 });
 
 test('an app password reads a snapshot only with that right, and only while both exist', async () => {

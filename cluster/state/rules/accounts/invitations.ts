@@ -11,6 +11,7 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireNotThrottled } from '../../access/attempts.ts';
+import { followedByOf, invitationsThrough } from '../../access/departments.ts';
 import {
   isGroupManager,
   isRetiredFrom,
@@ -126,7 +127,7 @@ export function addInvitation(
   if (state.version >= RULES_SINCE.closedRegistration) invitation.expiresAt = tx.now + life_ms;
   state.addInvitation(invitation);
   tx.emit({ type: 'invitation_made', invitation_id, ...groupFieldsOf(invitation), user_id: user.id });
-  return { expires_at: tx.now + life_ms };
+  return { expires_at: tx.now + life_ms, ...(!isForGuest && followedByOf(state, invitation.groups)) };
 }
 
 /**
@@ -236,7 +237,8 @@ export function revokeRedeemed(tx: Transaction, user: User, invitations: Iterabl
 /** Revokes the invitations that a reader has used, and that would admit a member to the group. */
 export function revokeRedeemedByReader(tx: Transaction, { group, user, isReader }: Member): void {
   if (!isReader || tx.state.version < RULES_SINCE.demotions) return;
-  const forMembers = invitationsInto(tx.state, group).filter(({ isForReader }) => !isForReader);
+  const reaching = new Set([...invitationsInto(tx.state, group), ...invitationsThrough(tx.state, group, 'member')]);
+  const forMembers = [...reaching].filter(({ isForReader }) => !isForReader);
   revokeRedeemed(tx, user, forMembers);
 }
 

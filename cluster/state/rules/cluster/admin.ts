@@ -13,7 +13,6 @@ import { signOnField } from '../../access/sign-on.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
-import type { Link } from '../../model/gateway-records.ts';
 import { type Group, groupsOf, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { linksOf, openInvitationCount, requireSuccessor } from '../../queries/offboarding.ts';
@@ -29,8 +28,9 @@ import { endLapse, startLinkPeriod, unlink } from '../accounts/lapses.ts';
 import { addLoginCode, revokeLoginCodes } from '../accounts/login-codes.ts';
 import { revokeAppPasswordsOfLostPhone } from '../accounts/revoke-app-passwords.ts';
 import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
-import { endLink, suspendLink, suspendLinksOfUser } from '../gateway/links.ts';
+import { endLink, passToOwner, suspendLinksOfUser } from '../gateway/links.ts';
 import { addMember } from '../groups/additions.ts';
+import { correctAccount, endFollowing } from '../groups/following.ts';
 import { endMembership, transferOwnership } from '../groups/groups.ts';
 import { closeAccount } from '../groups/leaving.ts';
 import { resumeAccount, suspendAccount } from './suspensions.ts';
@@ -96,9 +96,10 @@ export const adminRules = {
     addLoginCode(tx, requireUser(tx.state, user_id), login_code, BY_CLUSTER_KEY);
   },
 
-  /** Deletes a group by removing every member, the owner last. */
+  /** Deletes a group by removing every member, the owner last. Its people stay in the groups that follow it. */
   remove_group(tx, { group_id }) {
     const group = requireGroup(tx.state, group_id);
+    for (const following of tx.state.followings.from(group)) endFollowing(tx, following, { stay: true });
     const members = [...group.members.values()];
     for (const member of members) if (member.user !== group.owner) endMembership(tx, member, { removed: true });
     endMembership(tx, group.members.get(group.owner.id)!, { removed: true });
@@ -131,6 +132,7 @@ export function removeUser(tx: Transaction, user: User, successor: User | null):
   for (const { device } of [...user.daemons.values()]) if (device !== null) state.removeDevice(device);
   unlink(tx, user);
   state.signOn.removeStandingOf(user);
+  state.followings.removeUser(user);
   state.factors.removeAllOf(user);
   state.operators.set(user, null);
   state.suspensions.set(user, null);
@@ -165,6 +167,8 @@ export function setGuest(tx: Transaction, user: User, isGuest: boolean): void {
   }
   state.records.change(user, { isGuest });
   tx.emit({ type: 'guest_changed', user_id: user.id, is_guest: isGuest });
+  // Before the links end, since those in the groups that the account leaves pass to their owners.
+  correctAccount(tx, user);
   if (!isGuest) {
     startLinkPeriod(state, user);
     return;
@@ -190,17 +194,6 @@ function handOverTo(tx: Transaction, group: Group, user: User): void {
   const author = findSession(tx.state, tx.actor)?.daemon.user ?? null;
   if (!group.members.has(user.id)) addMember(tx, { group, user, role: 'member' }, { author, isTrusted: true });
   transferOwnership(tx, group.members.get(user.id)!);
-}
-
-/**
- * Suspends a removed user's link and transfers it to the group's owner, who decides on it, since outsiders may rely on
- * it. If the group was deleted, the link is forfeited after the command.
- */
-function passToOwner(tx: Transaction, link: Link): void {
-  const { group } = link.terms;
-  if (group.members.size === 0) return;
-  suspendLink(tx, link, { doubt: 'retired' });
-  tx.state.gateway.setMaker(link, group.owner, '');
 }
 
 /**

@@ -47,10 +47,14 @@ export const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof Eve
   group_created: [],
   group_ended: [],
   group_named: ['display_name'],
-  member_joined: ['role'],
-  member_left: ['removed'],
+  member_joined: ['role', 'via'],
+  member_left: ['removed', 'via'],
+  following_changed: ['via', 'role', 'value'],
+  member_kept: [],
+  member_excluded: [],
+  value_changed: ['status'],
   owner_changed: ['previous'],
-  role_changed: ['role'],
+  role_changed: ['role', 'via'],
   publisher_changed: ['previous'],
   edits_allowed: ['everyone'],
   storing_changed: ['stored'],
@@ -203,7 +207,8 @@ function rowOf({ state, causes }: Transaction, origin: Origin, event: StateEvent
   if (event.type === 'logged_in') Object.assign(detail, login.detail);
   if (isByClusterKey(command) && actor === '') detail.cluster_key = true;
   Object.assign(detail, circumstancesOf(state, command, event, retiredName));
-  if (invitation) Object.assign(detail, invitationDetailOf(invitation, event));
+  // The invitation names the department, and says nothing about the role in a group that follows it.
+  if (invitation && !('via' in event)) Object.assign(detail, invitationDetailOf(invitation, event));
 
   const about = event as { user_id?: string; maker?: string; group_id?: string | null; file_name?: string };
   return {
@@ -221,7 +226,7 @@ function rowOf({ state, causes }: Transaction, origin: Origin, event: StateEvent
 
 /** Reports whether the cluster admin sent a command. The trackers' own commands name no daemon either. */
 function isByClusterKey({ type, actor }: Command): boolean {
-  return actor.fingerprint === null && type !== 'expire' && type !== 'upgrade' && type !== 'sso_lapse';
+  return actor.fingerprint === null && !['expire', 'upgrade', 'sso_lapse', 'sso_value'].includes(type);
 }
 
 /** Returns the details of an audit row that come from the command or the state, not from the event. */

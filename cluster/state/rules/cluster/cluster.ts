@@ -18,12 +18,14 @@ import { expireAppPasswords } from '../gateway/app-passwords.ts';
 import { beginGatewayKeys } from '../gateway/gateway-keys.ts';
 import { suspendEarlierHiddenMoves } from '../gateway/link-targets.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
+import { requireNoFollowedValue } from './provider-values.ts';
 
 /** The handlers of the commands for quotas, periodic expiry and upgrades of the log rules. */
 export const clusterRules = {
   /** Sets quotas and policy. A lower quota applies only to what is created from now on. */
   set_limits(tx, { groups_per_user, files_per_user, ...more }) {
     const { state } = tx;
+    if (more.by_invitation === false) requireNoFollowedValue(state, 'Registration cannot be opened');
     state.limits = { groupsPerUser: groups_per_user, filesPerUser: files_per_user };
     const before = state.policy;
     const policy = new Policy(

@@ -3,6 +3,7 @@
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
+import { requireFewChanges } from '../../access/departments.ts';
 import { requireGroup, requireNotRetired } from '../../access/guards.ts';
 import { guestField, requireNonGuest } from '../../access/guest-rights.ts';
 import {
@@ -28,6 +29,7 @@ import { endLink } from '../gateway/links.ts';
 import { addMember, requireNonMember } from '../groups/additions.ts';
 import { setArchived } from '../groups/archiving.ts';
 import { retireOwnKey } from '../groups/computers.ts';
+import { followGroup, keepMember, unfollowGroup } from '../groups/following-commands.ts';
 import { removeMember, transferOwnership } from '../groups/groups.ts';
 import { giveRole } from '../groups/roles.ts';
 import { storeRules } from '../groups/store.ts';
@@ -121,12 +123,32 @@ export const operatorRules = {
     const newcomers = named.filter(({ id }) => !group.members.has(id));
     // A command has no rollback, so every check comes first.
     if (role === 'admin') for (const user of newcomers) requireNonGuest(user, 'an admin');
+    requireFewChanges(tx.state, group, newcomers);
 
     const added = newcomers.map((user) => {
       addMember(tx, { group, user, role }, { author, isTrusted: true });
       return { user_id: user.id, role, ...olderComputersOf(tx.state, user), ...guestField(user) };
     });
     return { added, already_members, omitted_guests: [] };
+  },
+
+  operator_keep_member(tx, { group_id, user_id, role }) {
+    const author = requireStepUp(tx).daemon.user;
+    const group = requireGroup(tx.state, group_id);
+    const user = requirePerson(tx.state, user_id);
+    const isNew = !group.members.has(user.id);
+    if (isNew) addMember(tx, { group, user, role }, { author, isTrusted: true });
+    return { ...(isNew && olderComputersOf(tx.state, user)), ...keepMember(tx, group.members.get(user.id)!) };
+  },
+
+  operator_follow_group(tx, payload) {
+    requireStepUp(tx);
+    return followGroup(tx, payload, { isOperator: true });
+  },
+
+  operator_unfollow_group(tx, payload) {
+    requireStepUp(tx);
+    return unfollowGroup(tx, payload, { isOperator: true });
   },
 
   operator_invite: (tx, payload) => addInvitation(tx, requireInviter(tx, payload), payload),

@@ -9,6 +9,7 @@ import { Provider } from '../../model/sign-on.ts';
 import { endLapse, lapse, loseTokens, replaceToken, startLinkPeriod } from '../accounts/lapses.ts';
 import { endOutage } from '../accounts/sign-on.ts';
 import { requireUser } from './admin.ts';
+import { requireClaimRequired, requireNoFollowedValue } from './provider-values.ts';
 
 const UNLINK = 'mt trackerd users reset_password';
 
@@ -26,6 +27,8 @@ export const providerRules = {
         withCommand('If everybody keeps their subject, add ', '--same-subjects', `. If not, unlink each: ${UNLINK}`),
       );
     }
+
+    for (const { value } of tx.state.followings.from(null)) requireClaimRequired(settings, value!);
 
     if (signOn.provider) signOn.changeProvider({ settings });
     else signOn.setProvider(new Provider(settings, { version: tx.index, uncountedMs: tx.elapsed }));
@@ -47,6 +50,7 @@ export const providerRules = {
         withCommand('List them with ', 'mt trackerd sso status', `. Remove each, or give it a password: ${UNLINK}`),
       );
     }
+    requireNoFollowedValue(tx.state, 'Single sign-on cannot be turned off');
     signOn.setProvider(null);
     tx.emit({ type: 'provider_changed', issuer: null });
   },

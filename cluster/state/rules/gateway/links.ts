@@ -318,6 +318,17 @@ export function suspendLink(tx: Transaction, link: Link, cause: Partial<Pick<Lin
   tx.state.records.change(link, cause);
 }
 
+/**
+ * Suspends a removed user's link and transfers it to the group's owner, who decides on it, since outsiders may rely on
+ * it. If the group was deleted, the link is forfeited after the command.
+ */
+export function passToOwner(tx: Transaction, link: Link): void {
+  const { group } = link.terms;
+  if (group.members.size === 0) return;
+  suspendLink(tx, link, { doubt: 'retired' });
+  tx.state.gateway.setMaker(link, group.owner, '');
+}
+
 function emitLinkEnded(tx: Transaction, { terms }: Link, reason: LinkEnd): void {
   const { id, group, maker, fingerprint, path } = terms;
   const about = { link_id: id, group_id: group.id, file_name: fileNameOfPath(path) };

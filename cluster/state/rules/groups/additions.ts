@@ -4,6 +4,7 @@
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type Additions, MEMBERS_AT_ONCE_MAX } from '../../../../codec/tracker/members-api.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
+import { requireFewChanges } from '../../access/departments.ts';
 import { requireGroup, requireManager } from '../../access/guards.ts';
 import { guestField, requireNonGuest } from '../../access/guest-rights.ts';
 import { isSuspended } from '../../access/operator.ts';
@@ -65,6 +66,8 @@ export function planAdditions(
   const omitted_guests: string[] = [];
   const omitted_suspended: string[] = [];
   const omitted_lapsed: string[] = [];
+  const omitted_excluded: string[] = [];
+  const group = state.groups.get(group_id);
   const omitsInactive = state.version >= RULES_SINCE.inactiveOmitted;
   const source = from === null ? [] : requireGroupAsMember(state, tx.actor, from).members.items();
   for (const { user, isReader } of source) {
@@ -72,10 +75,12 @@ export function planAdditions(
     if (user.isGuest) omitted_guests.push(user.id);
     else if (omitsInactive && isSuspended(state, user)) omitted_suspended.push(user.id);
     else if (omitsInactive && user.isLapsed) omitted_lapsed.push(user.id);
+    else if (group && state.followings.isExcluded(group, user)) omitted_excluded.push(user.id);
     else roles.set(user, isReader ? 'reader' : role);
   }
 
-  if (roles.size + omitted_guests.length + omitted_suspended.length + omitted_lapsed.length > MEMBERS_AT_ONCE_MAX)
+  const omitted = [omitted_guests, omitted_suspended, omitted_lapsed, omitted_excluded].flat();
+  if (roles.size + omitted.length > MEMBERS_AT_ONCE_MAX)
     throw new MtError(
       'TOO_LARGE',
       `One command adds at most ${MEMBERS_AT_ONCE_MAX} people`,
@@ -85,12 +90,14 @@ export function planAdditions(
     requireMayAdd(state, group_id, user);
     if (given === 'admin') requireNonGuest(user, 'an admin');
   }
+  if (group) requireFewChanges(state, group, [...roles.keys()]);
   return {
     roles,
     already_members: named.filter(isMember).map(({ id }) => id),
     omitted_guests,
     ...(omitted_suspended.length > 0 && { omitted_suspended }),
     ...(omitted_lapsed.length > 0 && { omitted_lapsed }),
+    ...(omitted_excluded.length > 0 && { omitted_excluded }),
   };
 }
 
@@ -120,7 +127,11 @@ function requireMayAdd({ policy, groups }: State, groupId: string, user: User): 
 /** Adds a member in the caller's name. */
 function addColleague(tx: Transaction, { group, user, role }: { group: Group; user: User; role: Role }) {
   const { user: author } = tx.session().daemon;
-  addMember(tx, { group, user, role }, { author, isTrusted: group.requests.has(user.id) || editsWith(author, user) });
+  addMember(
+    tx,
+    { group, user, role },
+    { author, isTrusted: group.requests.has(user.id) || editsWith(tx.state, author, user) },
+  );
   return { ...olderComputersOf(tx.state, user), ...guestField(user) };
 }
 
@@ -151,8 +162,8 @@ export function addMember(
  * Reports whether the author can write to a group that the user has accepted. If other groups counted, a stranger would
  * be trusted from the second addition on.
  */
-function editsWith(author: User, user: User): boolean {
+function editsWith(state: State, author: User, user: User): boolean {
   return [...user.groups].some(
-    (group) => group.members.get(author.id)?.isReader === false && hasAcceptedGroup(group, user),
+    (group) => group.members.get(author.id)?.isReader === false && hasAcceptedGroup(state, group, user),
   );
 }

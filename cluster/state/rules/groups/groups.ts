@@ -4,7 +4,14 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { guestNames } from '../../../../codec/tracker/guest-text.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
+import { MEMBERS_AT_ONCE_MAX } from '../../../../codec/tracker/members-api.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
+import {
+  invitationsReaching,
+  invitationsThrough,
+  managedDepartmentsOf,
+  requireFewChanges,
+} from '../../access/departments.ts';
 import {
   howToListMembers,
   requireGroup,
@@ -22,14 +29,16 @@ import { invitationsInto } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
-import type { Payloads, ResultOf } from '../../log/types.ts';
+import type { Payloads, ResultOf, Through } from '../../log/types.ts';
 import { oldGroupNumber } from '../../model/directories.ts';
 import { Group, type JoinRequest, Member } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
 import { changeTree } from '../../model/tree-records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
-import { departureOf, withOtherLeavers } from '../../queries/computer-queries.ts';
+import { departureOf, departuresFrom, withOtherLeavers } from '../../queries/computer-queries.ts';
 import type { SoleCopies } from '../../queries/copy-queries.ts';
-import { lostFiles } from '../../queries/losses.ts';
+import { affectedByLeaving } from '../../queries/department-departures.ts';
+import { type Departure, lostFiles } from '../../queries/losses.ts';
 import {
   countUnexpired,
   invitationEffects,
@@ -138,6 +147,8 @@ export const groupRules = {
     const advice = withCommand('First choose one: ', `mt transfer_ownership ${group.id} <user_id>`);
     requireNoInheritingReader(tx.state, group, user, advice);
     requireLastCopiesKnown(tx, member, last_copies);
+    if (last_copies === undefined) requireNoUnlistedLoss(tx, member);
+    exclude(tx.state, member);
     endMembership(tx, member, { removed: false });
   },
 
@@ -167,6 +178,11 @@ export const groupRules = {
     const members = [...new Set(user_ids)].map((user_id) => requireRemovable(tx, { group_id, user_id }));
     const [first, ...others] = members;
     if (first === undefined) throw new MtError('INVALID_ARGUMENT', 'Name at least one member');
+    requireFewChanges(
+      tx.state,
+      first.group,
+      members.map((member) => member.user),
+    );
     requireLastCopiesKnown(tx, first, last_copies, others);
     return { removed: members.map((member) => ({ user_id: member.user.id, ...removeAndReport(tx, member) })) };
   },
@@ -224,12 +240,15 @@ function removeAndReport(tx: Transaction, member: Member): ResultOf<'remove_memb
   const { user: manager } = tx.session().daemon;
   // Counted first, because the removal ends these links and invitations.
   const ended_links = state.version >= RULES_SINCE.operators ? countUnexpired(linksOf(state, user, [group])) : 0;
-  const { revoked_invitations } = invitationEffects(state, user, invitationsInto(state, group), NO_VIEWER);
+  const { revoked_invitations } = invitationEffects(state, user, invitationsReaching(state, group), NO_VIEWER);
+  const leftCount = 1 + departuresFrom(affectedByLeaving(state, group, [user])).length;
+  const isLastGroup = user.groups.size === leftCount;
 
   removeMember(tx, member);
   return {
-    ...(state.version >= RULES_SINCE.closedRegistration && user.groups.size === 0 && { was_last_group: true }),
+    ...(state.version >= RULES_SINCE.closedRegistration && isLastGroup && { was_last_group: true }),
     ...otherManagedGroups(state, { manager, user, group }),
+    ...managedDepartmentsOf(state, group, user),
     ...(ended_links > 0 && { ended_links }),
     ...(revoked_invitations && { revoked_invitations }),
   };
@@ -263,15 +282,59 @@ function requireLastCopiesKnown(
 ): void {
   if (known === undefined) return;
   const otherLeavers = others.map((member) => member.user);
-  if (isCovered(lostFiles(state, withOtherLeavers(departureOf(group, user), otherLeavers)), known)) return;
-  const names = [user, ...otherLeavers].map(({ id }) => id).join(', ');
+  const further = departuresFrom(affectedByLeaving(state, group, [user, ...otherLeavers]));
+  requireLossesKnown(state, [withOtherLeavers(departureOf(group, user), otherLeavers), ...further], known);
+}
+
+/** Throws VERSION_CONFLICT if these departures lose files that the caller has not confirmed. */
+export function requireLossesKnown(
+  state: State,
+  departures: readonly Departure[],
+  known: LastCopies | undefined,
+): void {
+  if (
+    known === undefined ||
+    isCovered(
+      departures.map((departure) => lostFiles(state, departure)),
+      known,
+    )
+  )
+    return;
+  const { group, leaver, otherLeavers = [] } = departures[0]!;
+  const names = [leaver!, ...otherLeavers]
+    .slice(0, MEMBERS_AT_ONCE_MAX)
+    .map(({ id }) => id)
+    .join(', ');
   throw new MtError('VERSION_CONFLICT', `Files of ${group.id} that were not listed have no copy but that of ${names}`);
 }
 
-function isCovered(alone: SoleCopies, known: LastCopies): boolean {
-  if (typeof known === 'number') return alone.count <= known;
+function isCovered(lost: readonly SoleCopies[], known: LastCopies): boolean {
+  const count = lost.reduce((sum, alone) => sum + alone.count, 0);
+  if (typeof known === 'number') return count <= known;
   const checksums = new Set(known);
-  return alone.count <= known.length && [...alone.files('')].every(({ path }) => checksums.has(pathChecksum(path)));
+  const isListed = (alone: SoleCopies): boolean =>
+    [...alone.files('')].every(({ path }) => checksums.has(pathChecksum(path)));
+  return count <= known.length && lost.every(isListed);
+}
+
+/** Throws NEEDS_ATTENTION if a member who has listed no last copies would take some from a following group. */
+function requireNoUnlistedLoss({ state }: Transaction, { group, user }: Member): void {
+  const further = departuresFrom(affectedByLeaving(state, group, [user]));
+  const losing = further.find((departure) => lostFiles(state, departure).count > 0);
+  if (losing === undefined) return;
+  const message = `With ${group.id} you would leave ${losing.group.id}, and only you have some of its files`;
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    message,
+    withCommand('Leave that group first: ', `mt leave_group ${losing.group.id}`),
+  );
+}
+
+/** Keeps the group's departments from bringing back somebody who leaves, or is removed by name. */
+function exclude({ followings }: State, { group, user }: Member): void {
+  if (followings.of(group).length > 0) followings.setExcluded(group, user, true);
+  // The removal settles whether the person has really left the provider's department.
+  if (followings.statusOf(group, user) === 'missing') followings.setValue(group, user, null);
 }
 
 /** Makes another member the group's owner. */
@@ -285,15 +348,26 @@ export function transferOwnership(tx: Transaction, member: Member, { keepsInvita
   tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
 }
 
-/** Removes a member other than the owner, and bars that user from the existing invitations. */
-export function removeMember(tx: Transaction, member: Member): void {
-  endMembership(tx, member, { removed: true });
+/**
+ * Removes a member other than the owner, and bars that user from the existing invitations. A removal that no department
+ * has caused also bars the way back through one.
+ */
+export function removeMember(tx: Transaction, member: Member, cause: Through = {}): void {
+  endMembership(tx, member, { removed: true, ...cause });
+  if (!cause.via) {
+    exclude(tx.state, member);
+    revokeRedeemed(tx, member.user, invitationsThrough(tx.state, member.group));
+  }
   revokeRedeemed(tx, member.user, invitationsInto(tx.state, member.group));
   excludeFromInvitations(tx.state, member.group, member.user);
 }
 
 /** Removes a member with their locks, invitations and shares, and raises the group's epoch. */
-export function endMembership(tx: Transaction, member: Member, { removed }: { removed: boolean }): void {
+export function endMembership(
+  tx: Transaction,
+  member: Member,
+  { removed, ...cause }: { removed: boolean } & Through,
+): void {
   const { state } = tx;
   const { group, user } = member;
   if (group.members.size === 1) removeStoreMember(tx, group);
@@ -302,7 +376,7 @@ export function endMembership(tx: Transaction, member: Member, { removed }: { re
   state.removeMember(member);
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
-  tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
+  tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch, ...cause });
 
   // Before the shares end, since a spool may have the only copy of an upload.
   const nextOwner = (group.owner === user && nextOwnerOf(state, group)) || group.owner;

@@ -5,7 +5,7 @@ import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireManagedMember, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
 import { requireNonGuest } from '../../access/guest-rights.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import type { Payloads, Role } from '../../log/types.ts';
+import type { Payloads, Role, Through } from '../../log/types.ts';
 import type { Member } from '../../model/records.ts';
 import { raiseRevision } from '../../tree/tree.ts';
 import { excludeFromInvitations, revokeInvitationsInto, revokeRedeemedByReader } from '../accounts/invitations.ts';
@@ -39,22 +39,23 @@ function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin
 
 /**
  * Sets the role of a member other than the owner, and bars that user from the existing invitations, which could undo
- * it.
+ * it. A role that no department has caused stays, whatever the member's departments give later.
  */
-export function giveRole(tx: Transaction, member: Member, role: Role): void {
+export function giveRole(tx: Transaction, member: Member, role: Role, cause: Through = {}): void {
   const { group } = member;
   if (role === 'admin') requireNonGuest(member.user, 'an admin');
   if (role !== 'admin') revokeInvitationsInto(tx, group, member.user);
   excludeFromInvitations(tx.state, group, member.user);
-  setRole(tx, member, role);
+  if (member.tie === 'indirect' && !cause.via) tx.state.records.change(member, { hasOwnRole: true });
+  setRole(tx, member, role, cause);
   revokeRedeemedByReader(tx, member);
 }
 
-export function setRole(tx: Transaction, member: Member, role: Role): void {
+export function setRole(tx: Transaction, member: Member, role: Role, cause: Through = {}): void {
   if (member.role === role) return;
   const { group, user } = member;
   tx.state.records.change(member, { role });
   if (member.isReader) releaseLocksOf(tx, group, user);
   raiseRevision(tx.state, group);
-  tx.emit({ type: 'role_changed', group_id: group.id, user_id: user.id, role });
+  tx.emit({ type: 'role_changed', group_id: group.id, user_id: user.id, role, ...cause });
 }

@@ -93,6 +93,11 @@ export class Firm {
       key: KEY,
       epoch: this.epoch,
       medianClock: { nowMs: () => world.at },
+      clock: {
+        get elapsedMs() {
+          return world.state.elapsed;
+        },
+      },
       budgets: { accounts: { take: () => {} } },
     };
     this.trackers.set(number, context as unknown as ServerContext);

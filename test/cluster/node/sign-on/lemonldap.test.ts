@@ -7,6 +7,7 @@ import { LemonLdap } from '../../../harness/lemonldap.ts';
 import { safety } from '../../../harness/safety.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { WHY_NO_PROVIDERS } from '../../../harness/unpacked-providers.ts';
+import { Departments, following } from './departments.ts';
 import { Firm, REDIRECT } from './firm.ts';
 
 const test = suite('single sign-on with LemonLDAP::NG');
@@ -43,6 +44,36 @@ testOrSkip(
     await firm.signOn('dwho');
     await firm.passMinutes(16);
     safety.equal(states(), ['linked', 'unchecked', 'lapsed']);
+  },
+);
+
+testOrSkip(
+  test,
+  'a moved person changes projects, and a renamed or empty claim removes nobody',
+  WHY_NO_PROVIDERS,
+  async () => {
+    await using provider = await LemonLdap.start(REDIRECT);
+    using firm = new Firm(provider);
+    const departments = new Departments(firm);
+    const users = ['dwho', 'msmith', 'rtyler'];
+    provider.setGroups({ users, sales: users });
+    const groups = [following('sales', 'sales'), following('hr', 'hr')];
+    await firm.set({ requirements: [{ claim: 'groups', value: 'users' }], groups });
+    for (const [index, name] of users.entries()) await departments.hire(name, 1 + (index % 2));
+    await firm.poll();
+    assert.is(departments.people.offers, 'dwho msmith rtyler');
+
+    provider.setGroups({ users, sales: ['msmith', 'rtyler'], hr: ['dwho'] });
+    await firm.passMinutes(16);
+    const moved = { offers: 'msmith rtyler', payroll: 'dwho', both: 'dwho msmith rtyler' };
+    safety.equal(departments.people, moved);
+
+    provider.setGroups({ users, commerce: ['msmith', 'rtyler'], hr: ['dwho'] });
+    await firm.passMinutes(16);
+    assert.equal((await firm.status()).groups[1]!.missing, ['msmith', 'rtyler']);
+    provider.setGroups({ nobody: [] });
+    await firm.passMinutes(16);
+    safety.equal(departments.people, moved);
   },
 );
 

@@ -56,6 +56,47 @@ export const MEMBER_STEPS: StepKinds = {
     },
   }),
 
+  follow_other_group: step({
+    feature: 'members',
+    weight: 1,
+    isOffline: true,
+    draw: ({ random }) => ({ reader: random.chance(0.2) }),
+    async run(world, _, { reader }) {
+      const { members } = await world.eve.call('list_members', { group_id: OTHER_GROUP });
+      const { excluded = [] } = await world.eve.call('list_members', IN_GROUP);
+      for (const { user_id } of members) if (!excluded.includes(user_id)) world.leaks.admitMembers(user_id);
+      const role = reader ? 'reader' : 'member';
+      await world.run(world.eve, 'follow_group', { ...IN_GROUP, from: OTHER_GROUP, role, except: [], yes: true });
+      await world.group.readMembers();
+    },
+  }),
+
+  unfollow_other_group: step({
+    feature: 'members',
+    weight: 4,
+    isOffline: true,
+    draw: ({ world, random }) => world.group.indirect.length > 0 && { stay: random.chance(0.5) },
+    run: (world, _, { stay }) =>
+      depart(world, stay ? [] : world.group.indirect, () =>
+        world.run(world.eve, 'unfollow_group', { ...IN_GROUP, from: OTHER_GROUP, stay: stay === true, yes: true }),
+      ),
+  }),
+
+  // The other steps and the oracles rely on the other group's members, so the person is added again at once.
+  leave_and_rejoin_other_group: step({
+    feature: 'members',
+    weight: 6,
+    isOffline: true,
+    draw: ({ world, me }) =>
+      world.group.indirect.includes(me.name) && !me.folders.some(({ group }) => group === OTHER_GROUP) && {},
+    async run(world, { name }) {
+      const member = { group_id: OTHER_GROUP, user_id: name };
+      const leavers = world.group.indirect.filter((id) => id === name);
+      await depart(world, leavers, () => world.run(world.eve, 'remove_member', member));
+      await admit(world, name, () => world.run(world.eve, 'add_member', { ...member, role: 'member' }));
+    },
+  }),
+
   role: step({
     feature: 'roles',
     weight: 2,

@@ -27,6 +27,8 @@ export class Group {
   readonly names = new Set<string>();
   /** Includes the store while it keeps the group. */
   members: ReadonlySet<string> = new Set();
+  /** The members who are in it only through the other group. */
+  indirect: readonly string[] = [];
   /** The files of each snapshot; null if the group was changing while it was made. */
   readonly snapshots = new Map<string, ReadonlyMap<string, string> | null>();
   readonly #owner: Computer;
@@ -49,6 +51,7 @@ export class Group {
 
   async readMembers(): Promise<void> {
     const { members, stored } = await this.#owner.call('list_members', IN_GROUP);
+    this.indirect = members.flatMap(({ user_id, via }) => (via ? user_id : []));
     this.members = new Set([
       ...members.map(({ user_id }) => user_id),
       ...(stored && stored !== 'off' ? ['store'] : []),

@@ -1,0 +1,106 @@
+// Sentences about following, for `mt`, `mt trackerd` and the page. Each function takes the way to name a group.
+
+import { type Also, type Followed, type People, PROVIDER } from './following-api.ts';
+import type { FollowPlan, UnfollowPlan } from './following-rpc.ts';
+
+type Namer = (groupId: string) => string;
+interface FollowingKey {
+  readonly group_id: string;
+  readonly from: string;
+}
+
+const NAMED_MAX = 20;
+
+/** Returns a department's name. */
+export function departmentName(department: string, name: Namer = String): string {
+  return department === PROVIDER ? 'the sign-on provider' : name(department);
+}
+
+/** Returns why an indirect member has access, such as "through Sales", or '' for a direct member. */
+export function throughText(via: readonly string[] | undefined, name: Namer = String): string {
+  return via ? `through ${via.map((department) => departmentName(department, name)).join(', ')}` : '';
+}
+
+/** Returns a followed department with the role that it gives. */
+export function followedText({ group_id, value, role }: Followed, name: Namer = String): string {
+  return `${group_id ? name(group_id) : `${value} at the sign-on provider`} (as ${role}s)`;
+}
+
+/** Describes what a group follows, which groups follow it, and who is excluded. */
+export function followingLines(
+  about: { follows?: Followed[] | undefined; followed_by?: string[] | undefined; excluded?: string[] | undefined },
+  name: Namer = String,
+): string[] {
+  const lines: string[] = [];
+  if (about.follows) lines.push(`It follows ${about.follows.map((each) => followedText(each, name)).join(', ')}.`);
+  if (about.followed_by) lines.push(`It is followed by ${someOf(about.followed_by.map(name))}.`);
+  if (about.excluded) lines.push(`Excluded, unless added by name: ${someOf(about.excluded)}.`);
+  return lines;
+}
+
+/** Describes what a change to a department does to the groups that follow it. */
+export function alsoLines({ also = [] }: { readonly also?: Also | undefined }, name: Namer = String): string[] {
+  const line = (start: string, count: 'joined' | 'left' | 'stayed' | 'lost_files'): string[] => {
+    const groups = also.filter((row) => row[count] > 0);
+    const text = ({ group_id, lost_files }: Also[number]) =>
+      name(group_id) + (count === 'lost_files' ? ` (${lost_files})` : '');
+    return groups.length === 0 ? [] : [`${start}: ${someOf(groups.map(text))}.`];
+  };
+  return [
+    ...line('Access also begins in', 'joined'),
+    ...line('Access also ends in', 'left'),
+    ...line('Access stays in', 'stayed'),
+    ...line('Files without another copy are in', 'lost_files'),
+  ];
+}
+
+/** Describes whom a following affects. */
+export function followLines(
+  { joining, made_indirect, changed_roles }: FollowPlan,
+  { from }: FollowingKey,
+  name: Namer = String,
+): string[] {
+  return [
+    ...peopleLine('Joining', joining),
+    ...peopleLine(`Members who are removed if they leave ${name(from)}`, made_indirect),
+    ...peopleLine('Members whose role changes', changed_roles),
+  ];
+}
+
+/** Returns what to know before a group follows another. */
+export function followWarnings(plan: FollowPlan, key: FollowingKey, name: Namer = String): string[] {
+  const group = name(key.group_id);
+  const from = name(key.from);
+  const lines = [`The owner and admins of ${from} will decide who reads ${group}.`, ...followLines(plan, key, name)];
+  const invitations = plan.open_invitations.map(({ invitation_id, user_id }) => `${invitation_id} (by ${user_id})`);
+  if (invitations.length > 0)
+    lines.push(`These invitations to ${from} will admit to ${group} too: ${someOf(invitations)}.`);
+  if (!plan.is_stored)
+    lines.push(`The server does not store ${group} now, so it can lose files when somebody leaves ${from}.`);
+  return lines;
+}
+
+/** Describes whom the end of a following affects. */
+export function unfollowLines({ leaving, made_direct, changed_roles }: UnfollowPlan): string[] {
+  return [
+    ...peopleLine('Leaving', leaving),
+    ...peopleLine('Staying as direct members', made_direct),
+    ...peopleLine('Members whose role changes', changed_roles),
+  ];
+}
+
+/** Returns the warning that a removed member can still let somebody in through a department. */
+export function managerWarning(userName: string, manages: readonly string[], name: Namer = String): string {
+  return `${userName} still manages ${someOf(manages.map(name))}, which this group follows, and can admit anybody through it.`;
+}
+
+/** Joins the first names, and counts the rest. */
+export function someOf(names: readonly string[], count = names.length): string {
+  const shown = names.slice(0, NAMED_MAX);
+  return shown.join(', ') + (count > shown.length ? ` and ${count - shown.length} more` : '');
+}
+
+function peopleLine(start: string, { count, user_ids }: People): string[] {
+  const rest = count > user_ids.length ? ` and ${count - user_ids.length} more` : '';
+  return count === 0 ? [] : [`${start}: ${user_ids.join(', ')}${rest}.`];
+}

@@ -1,0 +1,232 @@
+// A group that follows another. test/sim/accounts/following.ts checks the memberships after random commands.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Applied } from '../../../../../cluster/state/log/types.ts';
+import { listLastCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
+import { planFollow, planGuest } from '../../../../../cluster/state/queries/following-plans.ts';
+import { NO_VIEWER, planLeaving } from '../../../../../cluster/state/queries/offboarding.ts';
+import { listOwnGroups } from '../../../../../cluster/state/queries/people-queries.ts';
+import { listMembers } from '../../../../../cluster/state/queries/queries.ts';
+import { DAY_MS } from '../../../../../codec/time.ts';
+import { FOLLOWED_MAX, FOLLOWERS_MAX } from '../../../../../codec/tracker/following-api.ts';
+import { lastCopiesCondition } from '../../../../../codec/tracker/last-copies.ts';
+import { safety } from '../../../../harness/safety.ts';
+import { TestFolder } from '../../folder.ts';
+import { addOperator, asOperator } from '../../operator.ts';
+import { invitationOf } from '../../sign-on-firm.ts';
+import { ALL, fingerprintOf, ok, passwordOf, refused, StateWorld, secretHashOf } from '../../world.ts';
+
+const test = suite('cluster/state following');
+const SALES = { group_id: 'sales' };
+const PROJ = { group_id: 'proj' };
+const FOLLOW = { ...PROJ, from: 'sales', role: 'member', except: [] } as const;
+const LIMITS = { groups_per_user: 999, files_per_user: 999 };
+
+/** ann owns proj, and sales with the admin dan, and bob and cat. eve is in no group. */
+function firm({ follows = true } = {}): StateWorld {
+  const world = StateWorld.ofToday().people('ann', 'bob', 'cat', 'dan', 'eve');
+  addOperator(world);
+  ok(world.runCluster('set_limits', { ...LIMITS, by_invitation: true }));
+  ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
+  world.group('sales', 'ann', 'bob', 'cat', 'dan').group('proj', 'ann');
+  ok(world.run('ann', 'make_admin', { ...SALES, user_id: 'dan' }));
+  if (follows) ok(world.run('ann', 'follow_group', FOLLOW));
+  return world;
+}
+
+const resultOf = (applied: Applied) => (ok(applied).reply as { result: Record<string, unknown> }).result;
+const listing = (world: StateWorld, by = 'ann') => listMembers(world.state, world.actor(by), { ...PROJ, ...ALL });
+const peopleOf = (world: StateWorld): string =>
+  listing(world)
+    .members.map(({ user_id }) => user_id)
+    .join(' ');
+
+function publish(world: StateWorld, user: string, group: string, ...names: string[]): void {
+  const folder = new TestFolder(world, user, group);
+  folder.send(names.map((name) => folder.put(name, `${group} ${name}`)));
+}
+
+function invite(world: StateWorld, name: string): Applied {
+  return world.run('ann', 'invite', { ...SALES, ...invitationOf(name), uses: 5, life_ms: DAY_MS });
+}
+
+function giveLinkAndAppPassword(world: StateWorld, user: string): void {
+  publish(world, 'ann', 'proj', 'plan');
+  const terms = { ...PROJ, secret_hash: secretHashOf('grant'), life_ms: DAY_MS };
+  const link = { path: 'plan', mode: 'fixed', files_max: 0, bytes_max: 0, password: null } as const;
+  ok(world.run(user, 'create_link', { ...terms, ...link, fingerprint: fingerprintOf('link') }));
+  ok(
+    world.run(user, 'create_app_password', {
+      ...terms,
+      path: '',
+      write: false,
+      name: 'x',
+      fingerprint: fingerprintOf('app'),
+    }),
+  );
+}
+
+test('following needs the owner of the project, who manages the department, or an operator', () => {
+  const world = firm({ follows: false }).group('own', 'bob');
+  ok(world.run('ann', 'add_member', { ...PROJ, user_id: 'dan', role: 'admin' }));
+  refused(world.run('dan', 'follow_group', FOLLOW), 'NOT_OWNER');
+  refused(world.run('bob', 'follow_group', { ...FOLLOW, group_id: 'own' }), 'NOT_OWNER');
+  refused(world.run('ann', 'operator_follow_group', FOLLOW), 'FORBIDDEN');
+  const preview = { ...FOLLOW, is_new: false, as_operator: true };
+  assert.throws(() => planFollow(world.state, world.actor('eve'), preview, 0), /Only an operator/);
+  ok(world.runCluster('set_limits', { ...LIMITS, by_invitation: false }));
+  refused(world.run('ann', 'follow_group', FOLLOW), 'FORBIDDEN');
+  safety.is(peopleOf(world), 'ann dan');
+
+  ok(asOperator(world, 'operator_follow_group', FOLLOW));
+  refused(world.run('dan', 'unfollow_group', { ...PROJ, from: 'sales', stay: true }), 'NOT_OWNER');
+  refused(world.run('dan', 'keep_member', { ...PROJ, user_id: 'dan', role: 'member' }), 'NOT_OWNER');
+  assert.is(peopleOf(world), 'ann bob cat dan');
+});
+
+test('the preview of following names who joins, who becomes indirect, and the open invitations', () => {
+  const world = firm({ follows: false });
+  ok(world.run('ann', 'add_member', { ...PROJ, user_id: 'bob', role: 'member' }));
+  ok(invite(world, 'code'));
+  const follow = { ...FOLLOW, except: ['cat'] };
+  const preview = { ...follow, is_new: false, as_operator: false };
+  const { open_invitations, is_stored, ...people } = planFollow(world.state, world.actor('ann'), preview, 0);
+  assert.equal(
+    {
+      joining: people.joining.user_ids,
+      indirect: people.made_indirect.user_ids,
+      codes: open_invitations.length,
+      is_stored,
+    },
+    { joining: ['dan'], indirect: ['bob'], codes: 1, is_stored: false },
+  );
+  assert.equal(resultOf(world.run('ann', 'follow_group', follow)), people);
+  assert.equal(listing(world).excluded, ['cat']);
+});
+
+test("a leaver's link is suspended and passes to the owner, and the app password ends, in the same entry", () => {
+  const changes = [
+    (world: StateWorld) => world.run('dan', 'remove_member', { ...SALES, user_id: 'bob' }),
+    (world: StateWorld) => world.runCluster('set_guest', { user_id: 'bob', on: true }),
+  ];
+  for (const change of changes) {
+    const world = firm();
+    giveLinkAndAppPassword(world, 'bob');
+    ok(change(world));
+    const [link] = world.state.gateway.linksIn('proj');
+    safety.equal(
+      {
+        people: peopleOf(world),
+        maker: link?.terms.maker.id,
+        isOpen: link?.isOpen,
+        apps: world.state.appPasswords.of('bob').length,
+      },
+      { people: 'ann cat dan', maker: 'ann', isOpen: false, apps: 0 },
+    );
+  }
+});
+
+test("a departure's preview covers the following groups, and names files only to their members", () => {
+  const world = firm();
+  ok(world.run('dan', 'leave_group', PROJ));
+  publish(world, 'bob', 'sales', 'a', 'z');
+  publish(world, 'bob', 'proj', 'b', 'c');
+  const list = (by: string, page: { after: string | null; limit: number } = ALL) =>
+    listLastCopies(world.state, world.actor(by), { ...SALES, ...page, user_id: 'bob', fingerprint: null });
+
+  const paths: string[] = [];
+  for (let page = list('ann', { after: null, limit: 1 }); page.next; page = list('ann', { after: page.next, limit: 1 }))
+    paths.push(...page.files.map(({ group_id, path }) => `${group_id}/${path}`));
+  safety.equal(paths, ['sales/a', 'sales/z', 'proj/b', 'proj/c']);
+  const also = [{ ...PROJ, joined: 0, left: 1, stayed: 0, lost_files: 2 }];
+  const { files, unnamed, ...hidden } = list('dan');
+  safety.equal(
+    { paths: files.map(({ path }) => path), unnamed, also: hidden.also },
+    { paths: ['a', 'z'], unnamed: 2, also },
+  );
+
+  const { state } = world;
+  const plan = planLeaving(state, state.groups.get('sales')!, 'bob', NO_VIEWER);
+  safety.equal({ unnamed: plan.unnamed, also: plan.also, still_in: plan.still_in }, { unnamed: 4, also, still_in: [] });
+  safety.equal(planGuest(state, state.users.get('bob')!, NO_VIEWER).also, also);
+  ok(world.run('dan', 'remove_member', { ...SALES, user_id: 'bob', last_copies: lastCopiesCondition(files, unnamed) }));
+});
+
+test('nobody leaves a department or ends a following without having accepted the files that the project loses', () => {
+  const world = firm();
+  publish(world, 'bob', 'proj', 'draft');
+  refused(world.run('bob', 'leave_group', SALES), 'NEEDS_ATTENTION');
+  refused(world.run('bob', 'leave_group', { ...SALES, last_copies: [] }), 'VERSION_CONFLICT');
+  refused(
+    world.run('ann', 'unfollow_group', { ...PROJ, from: 'sales', stay: false, last_copies: [] }),
+    'VERSION_CONFLICT',
+  );
+  refused(asOperator(world, 'operator_remove_member', { ...SALES, user_id: 'bob', yes: false }), 'NEEDS_ATTENTION');
+  safety.is(peopleOf(world), 'ann bob cat dan');
+  ok(world.run('bob', 'leave_group', { ...SALES, last_copies: lastCopiesCondition([{ path: 'draft' }]) }));
+  assert.is(peopleOf(world), 'ann cat dan');
+});
+
+test('a removal or demotion in the project revokes the used invitation to the department', () => {
+  for (const type of ['remove_member', 'change_role'] as const) {
+    const world = firm();
+    assert.equal(resultOf(invite(world, 'code')).followed_by, ['proj']);
+    ok(world.join('zoe', 'zoe', invitationOf('code').invitation_id, 'code'));
+    ok(world.run('ann', type, { ...PROJ, user_id: 'zoe', ...(type === 'change_role' && { role: 'reader' }) } as never));
+    safety.not.ok(world.join('zed', 'zed', invitationOf('code').invitation_id, 'code').reply.ok);
+  }
+  assert.equal(resultOf(firm().run('ann', 'remove_member', { ...PROJ, user_id: 'dan' })).manages, ['sales']);
+});
+
+test('the replies and the audit trail name the department, and a guest sees nothing of following', () => {
+  const world = firm();
+  const added = world.run('dan', 'add_member', { ...SALES, user_id: 'eve', role: 'reader' });
+  assert.equal(resultOf(added).also, [{ ...PROJ, joined: 1, left: 0, stayed: 0, lost_files: 0 }]);
+  const [row] = world.state.audit.table.select(null, 'log_index = ? AND group_id = ?', added.index, 'proj');
+  assert.equal({ actor: row!.actor, ...JSON.parse(row!.detail) }, { actor: 'dan', role: 'reader', via: 'sales' });
+  assert.equal(resultOf(world.run('ann', 'remove_member', { ...SALES, user_id: 'eve' })), { was_last_group: true });
+
+  ok(world.run('ann', 'keep_member', { ...PROJ, user_id: 'cat', role: 'member' }));
+  ok(world.runCluster('set_guest', { user_id: 'cat', on: true }));
+  assert.match(JSON.stringify(listing(world)), '"via":["sales"]');
+  safety.not.match(JSON.stringify(listing(world, 'cat')), 'sales');
+});
+
+test("a project's folder waits until its department is accepted", () => {
+  const world = firm();
+  const arrives = () =>
+    listOwnGroups(world.state, world.actor('eve'), ALL).groups.map((group) => group.arrives_unasked);
+  ok(world.run('ann', 'add_member', { ...SALES, user_id: 'eve', role: 'member' }));
+  safety.equal(arrives(), [false, false]);
+  publish(world, 'eve', 'sales', 'hello');
+  assert.equal(arrives(), [true, true]);
+});
+
+test('chains and too many followings are refused, and only a command for several people fails for size', () => {
+  const world = firm().group('other', 'ann');
+  const follow = (group_id: string, from: string) => world.run('ann', 'follow_group', { ...FOLLOW, group_id, from });
+  const create = (group_id: string) => ok(world.run('ann', 'create_group', { group_id }));
+  for (const [group, from] of [
+    ['other', 'proj'],
+    ['sales', 'other'],
+    ['other', 'other'],
+  ] as const)
+    refused(follow(group, from), 'INVALID_ARGUMENT');
+
+  for (let at = 1; at < FOLLOWERS_MAX; at++) create(`p${at}`) && ok(follow(`p${at}`, 'sales'));
+  refused(follow('other', 'sales'), 'TOO_LARGE');
+  for (let at = 1; at < FOLLOWED_MAX; at++) create(`d${at}`) && ok(follow('proj', `d${at}`));
+  refused(follow('proj', 'other'), 'TOO_LARGE');
+
+  const user_ids = Array.from({ length: 10 }, (_, at) => `u${at}`);
+  for (const id of user_ids) ok(world.runCluster('add_user', { user_id: id, password: passwordOf(id) }));
+  const additions = { ...SALES, user_ids, role: 'member' } as const;
+  refused(world.run('ann', 'add_members', { ...additions, from: null }), 'TOO_LARGE');
+  refused(asOperator(world, 'operator_add_members', additions), 'TOO_LARGE');
+  ok(world.run('ann', 'add_members', { ...additions, user_ids: user_ids.slice(1), from: null }));
+  ok(world.run('ann', 'add_member', { ...SALES, user_id: 'u0', role: 'member' }));
+  assert.is(world.state.users.get('u0')!.groups.size, 1 + FOLLOWERS_MAX);
+  refused(world.run('ann', 'remove_members', { ...SALES, user_ids }), 'TOO_LARGE');
+});
+
+test.run();
