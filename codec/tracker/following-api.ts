@@ -51,7 +51,7 @@ export type Also = v.InferOutput<typeof alsoSchema>;
 /** Absent if no following group is affected. */
 export const alsoField = { also: v.optional(alsoSchema) };
 
-/** In the removal of a member: the followed groups that the person manages, and so could join again under a new name. */
+/** In the removal of a member: the followed groups that the person manages, and so can admit anybody to. */
 export const managedField = { manages: v.optional(v.array(idSchema)) };
 
 export const followingKeyEntries = { group_id: idSchema, from: idSchema };

@@ -134,6 +134,10 @@ function measureFollowing(world: StateWorld): number[] {
       'the removal',
       once(() => ok(world.run(personAt(0), 'remove_member', { ...newcomer, last_copies: projects.length }))),
     ),
+    measure('the later entries that drop the lost files', () => {
+      world.runCluster('expire', { sessions: [] });
+      return { next: state.jobs.size > 0 ? '' : null };
+    }),
   ];
 }
 

@@ -122,9 +122,9 @@ export class SignOnChecks {
   }
 
   /**
-   * Applies the claims of an admitted sign-on to the groups that follow the provider. Without arguments, it applies those
-   * of the accounts that a sign-on has just created or linked. A slow provider must not fail the login, so the work goes
-   * on after a short wait. If it fails, the account's next check repeats it.
+   * Applies the claims of an admitted sign-on to the groups that follow the provider. Without arguments, it applies
+   * those of the accounts that a sign-on has just created or linked. A slow provider must not fail the login, so the
+   * work goes on after a short wait. If it fails, the account's next check repeats it.
    */
   async applyClaims(signOn?: { readonly subject: string; readonly sources: readonly Claims[] }): Promise<void> {
     const applying = signOn

@@ -29,7 +29,9 @@ export class Departments {
   readonly #ports: DepartmentPorts;
   /** The claims of the sign-ons whose subject has no account yet. */
   readonly #unlinked = new Map<string, { readonly sources: readonly Claims[]; readonly atMs: number }>();
-  /** Losses are judged one at a time, so that after a rename each account is asked about once, not once for each loss. */
+  /**
+   * Losses are judged one at a time, so that after a rename each account is asked about once, not once for each loss.
+   */
   #lastLoss: Promise<unknown> = Promise.resolve();
 
   constructor(ports: DepartmentPorts) {

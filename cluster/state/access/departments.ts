@@ -72,7 +72,10 @@ export function managedDepartmentsOf({ followings }: State, group: Group, user: 
   return manages.length > 0 ? { manages } : {};
 }
 
-/** Returns the invitations to a group's departments, which admit to the group too. @param role the least that they give. */
+/**
+ * Returns the invitations to a group's departments, which admit to the group too.
+ * @param role the least that they give.
+ */
 export function invitationsThrough(state: State, group: Group, role: InheritedRole = 'reader'): Invitation[] {
   const followings = state.followings.of(group).filter((following) => role === 'reader' || following.role === role);
   return [...new Set(followings.flatMap(({ source }) => (source ? invitationsInto(state, source) : [])))];

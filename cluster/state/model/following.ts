@@ -44,10 +44,6 @@ export class Followings {
     this.#records = records;
   }
 
-  get isEmpty(): boolean {
-    return this.#byGroup.size === 0;
-  }
-
   /** Returns what a group follows. */
   of(group: Group): readonly Following[] {
     return this.#byGroup.get(group) ?? NONE;

@@ -332,7 +332,8 @@ interface Added {
 
 /**
  * How a member belongs to a group. An `indirect` member is removed on leaving the last of their departments. A
- * `direct` member stays, but becomes indirect if the group starts to follow their department. A `kept` member never does.
+ * `direct` member stays, but becomes indirect if the group starts to follow their department. A `kept` member never
+ * does.
  */
 export const TIES = ['direct', 'indirect', 'kept'] as const;
 

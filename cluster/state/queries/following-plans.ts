@@ -34,8 +34,8 @@ export interface Authority {
  */
 export function selectFollowers(state: State, authority: Authority, group: Group, payload: Payloads['follow_group']) {
   const { followings } = state;
-  const source = requireGroup(state, payload.from);
   requireRightOver(state, authority, group);
+  const source = requireGroup(state, payload.from);
   if (!authority.isOperator) requireMayDelegate(state, authority.actor, source);
   requireFollowable(state, group, source);
 
@@ -60,7 +60,10 @@ export function selectFollowers(state: State, authority: Authority, group: Group
   return { following, excepted, joining, madeIndirect, changedRoles };
 }
 
-/** Decides whom the end of a following affects. @throws MtError NO_SUCH_GROUP, NOT_OWNER, INVALID_ARGUMENT, TOO_LARGE */
+/**
+ * Decides whom the end of a following affects.
+ * @throws MtError NO_SUCH_GROUP, NOT_OWNER, INVALID_ARGUMENT, TOO_LARGE
+ */
 export function selectUnfollowers(state: State, authority: Authority, payload: Payloads['unfollow_group']) {
   const group = requireGroup(state, payload.group_id);
   requireRightOver(state, authority, group);
@@ -149,7 +152,10 @@ function requireRightOver(state: State, { actor, isOperator }: Authority, group:
   }
 }
 
-/** Checks that a group's owner may put it in the hands of this department. Like any addition, it needs closed registration. */
+/**
+ * Checks that a group's owner may put it in the hands of this department. Like any addition, it needs closed
+ * registration.
+ */
 function requireMayDelegate(state: State, actor: Actor, source: Group): void {
   requireGroupAsManager(state, actor, source.id);
   if (state.policy.byInvitation) return;

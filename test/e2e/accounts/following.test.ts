@@ -84,7 +84,7 @@ testOrSkip(
     await settle(hers);
     await zoe.ok('link', 'p7', 'draft.txt');
     await zoe.ok('app_password', 'p7', '--name', 'phone');
-    assert.match((await zoe.fails('NEEDS_ATTENTION', 'leave_group', 'sales')).message, 'no other computer');
+    safety.match(show(await zoe.mt('leave_group', 'sales')), /p7: draft.txt[^]*Nothing was changed/);
     const removal = await timed(
       'a removal from 40 following groups',
       5_000,

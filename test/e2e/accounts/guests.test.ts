@@ -33,6 +33,7 @@ const CLOSED = new Set(
   add_members remove_members transfer_ownership allow_edits change_role make_admin change_ignore_rules purge preview_purge purge_versions preview_purge_versions set_display_name
   invite invite_guest preview_guest find_next_owner revoke_invitation list_invitations
   create_link revoke_link resume_link extend_link set_link_hidden allow_links list_links list_linked_files list_deliveries list_suspended_links
+  keep_member follow_group unfollow_group plan_follow plan_unfollow plan_guest
   plan_suspension plan_forgetting plan_leaving plan_removal plan_store_off note_fetch list_leftovers delete_leftover report_leftover`.split(
     /\s+/,
   ),

@@ -27,12 +27,50 @@ const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
 const SIGN_ON = 'cluster/node/sign-on/sign-on';
 const PROVIDERS = 'cluster/node/sign-on/providers';
+const FOLLOWING = 'cluster/state/rules/groups/following';
+const DEPARTMENTS = 'cluster/node/sign-on/departments';
 const BUCKET = 'sim/bucket/seeds';
 const WRITER = 'codec/archive/writer';
 const QUESTIONS = 'daemon/control/unconfirmed';
 const UNCONFIRMED_LOG = 'daemon/unconfirmed-log';
 
 export const MUTANTS: readonly GuardMutant[] = [
+  // Following a department.
+  {
+    name: 'following: any member of a department may hand it a project',
+    file: 'cluster/state/queries/following-plans.ts',
+    find: '  requireGroupAsManager(state, actor, source.id);',
+    replace: '',
+    test: [FOLLOWING, 'following needs the owner'],
+  },
+  {
+    name: "following: a preview names another group's files",
+    file: 'cluster/state/queries/computer-queries.ts',
+    find: 'left === group || seesPaths',
+    replace: 'true || seesPaths',
+    test: [FOLLOWING, 'names files only to their members'],
+  },
+  {
+    name: "following: a leaver takes a project's last copy unasked",
+    file: 'cluster/state/rules/groups/groups.ts',
+    find: 'otherLeavers), ...further]',
+    replace: 'otherLeavers)]',
+    test: [FOLLOWING, 'nobody leaves a department'],
+  },
+  {
+    name: "following: a removed member's invitation to the department stays open",
+    file: 'cluster/state/rules/groups/groups.ts',
+    find: 'invitationsThrough(tx.state, member.group)',
+    replace: '[]',
+    test: [FOLLOWING, 'revokes the used invitation'],
+  },
+  {
+    name: 'following: a renamed value removes people',
+    file: 'cluster/node/sign-on/departments.ts',
+    find: "isInUse ? 'gone' : 'missing'",
+    replace: "'gone'",
+    test: [DEPARTMENTS, 'a renamed value removes nobody'],
+  },
   // Data directories.
   {
     name: "a free lock overrides another computer's claim",

@@ -61,7 +61,10 @@ export const providerValueRules = {
   },
 } satisfies Partial<Rules>;
 
-/** Checks that a group may follow this value under these settings. @throws MtError INVALID_ARGUMENT, FORBIDDEN, TOO_LARGE */
+/**
+ * Checks that a group may follow this value under these settings.
+ * @throws MtError INVALID_ARGUMENT, FORBIDDEN, TOO_LARGE
+ */
 export function requireFollowableValue(
   state: State,
   settings: ProviderSettings,

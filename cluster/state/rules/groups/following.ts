@@ -15,6 +15,9 @@ import { passToOwner } from '../gateway/links.ts';
 import { removeMember } from './groups.ts';
 import { giveRole } from './roles.ts';
 
+/** What a removal takes of its command's budget for jobs. After many removals, later entries deal with the files. */
+const ROWS_PER_REMOVAL = 10;
+
 /** The commands whose replies name the following groups that people have joined. */
 const ADDITIONS: readonly Command['type'][] = [
   'add_member',
@@ -64,6 +67,7 @@ export function correctMembership(tx: Transaction, group: Group, user: User, via
     // Outsiders may rely on a link, and nobody in this group has decided to end it.
     for (const link of linksOf(state, user, [group])) passToOwner(tx, link);
     removeMember(tx, member, { via });
+    state.budget -= ROWS_PER_REMOVAL;
     return;
   }
   const role = inheritedRole(departments, user);

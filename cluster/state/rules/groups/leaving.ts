@@ -19,6 +19,8 @@ import { holdAheadOfJobs } from '../files/holding-job.ts';
 
 /** What losing a file takes of a command's budget: it leaves a version, a span, a tombstone and an event. */
 const ROWS_PER_ORPHAN = 2;
+/** What a step costs besides, in a group that follows another. One person's removal may start 200 such jobs. */
+const ROWS_PER_FOLLOWER = 20;
 
 /**
  * Takes the user's daemons out of the group's sets of sharers, and starts the job for the versions that only they had.
@@ -85,6 +87,7 @@ export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Jo
   }
 
   state.budget -= files.length * ROWS_PER_ORPHAN;
+  if (state.followings.of(group).length > 0) state.budget -= ROWS_PER_FOLLOWER;
   return files.length < limit;
 }
 

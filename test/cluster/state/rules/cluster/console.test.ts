@@ -151,6 +151,9 @@ const COMMANDS: { readonly [T in CommandType]?: readonly [payload: Payloads[T], 
   operator_remove_member: [{ ...G, user_id: 'cat', yes: false }, false],
   operator_add_member: [{ ...G, user_id: 'dan', role: 'owner' }, true],
   operator_add_members: [{ ...G, user_ids: ['dan', 'ops'], role: 'member' }, true],
+  operator_keep_member: [{ ...G, user_id: 'cat', role: 'member' }, true],
+  operator_follow_group: [{ ...G, from: 'sales', role: 'member', except: [] }, true],
+  operator_unfollow_group: [{ ...G, from: 'sales', stay: true }, true],
   operator_invite: [{ ...G, ...invitationOf('any') }, true],
   operator_invite_guest: [{ ...G, ...invitationOf('guest') }, true],
   operator_guest: [{ ...BOB, on: false }, true],
@@ -175,6 +178,7 @@ const READS = {
   plan_forgetting: { ...BOB, fingerprint: fingerprintOf('bob'), stolen: false },
   plan_leaving: { ...G, user_id: 'cat' },
   plan_removal: { ...BOB, successor: null },
+  plan_guest: { user_id: 'cat' },
 };
 const entriesOf = <T extends object>(table: T) => Object.entries(table) as [keyof T, NonNullable<T[keyof T]>][];
 

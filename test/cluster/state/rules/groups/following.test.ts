@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Applied } from '../../../../../cluster/state/log/types.ts';
 import { listLastCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
-import { planFollow, planGuest } from '../../../../../cluster/state/queries/following-plans.ts';
+import { planFollow, planGuest, planUnfollow } from '../../../../../cluster/state/queries/following-plans.ts';
 import { NO_VIEWER, planLeaving } from '../../../../../cluster/state/queries/offboarding.ts';
 import { listOwnGroups } from '../../../../../cluster/state/queries/people-queries.ts';
 import { listMembers } from '../../../../../cluster/state/queries/queries.ts';
@@ -79,6 +79,13 @@ test('following needs the owner of the project, who manages the department, or a
   safety.is(peopleOf(world), 'ann dan');
 
   ok(asOperator(world, 'operator_follow_group', FOLLOW));
+  for (const as_operator of [true, false]) {
+    const ending = { ...PROJ, from: 'sales', stay: false, as_operator };
+    assert.throws(
+      () => planUnfollow(world.state, world.actor('eve'), ending, NO_VIEWER),
+      /Only (an operator|the owner)/,
+    );
+  }
   refused(world.run('dan', 'unfollow_group', { ...PROJ, from: 'sales', stay: true }), 'NOT_OWNER');
   refused(world.run('dan', 'keep_member', { ...PROJ, user_id: 'dan', role: 'member' }), 'NOT_OWNER');
   assert.is(peopleOf(world), 'ann bob cat dan');
