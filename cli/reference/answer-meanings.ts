@@ -622,6 +622,11 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'bucket.only_here': 'How many current files no other computer has',
   'server bucket.left': 'The bucket or directory that purges no longer count',
   'bucket.leftovers': 'The groups that have ended or are no longer stored',
+  'bucket.unreadable':
+    'The versions whose list of parts is lost. Each stops the deletion of the other versions of its file',
+  'unreadable.saved_at': 'When the version was saved, in Unix ms; null if that is unknown',
+  'unreadable.standing': 'What the version is to its group. With `left`, the group has ended or is no longer stored',
+  'unreadable.group_id': 'Its group; null if that is unknown',
   full_check_days: 'How long the weekly checks take to read everything back',
   confirms_at: 'From when the store confirms copies, in Unix ms',
   'server bucket.read, read_size': 'How many were read back, and their bytes',

@@ -1,6 +1,6 @@
 // The warnings about a store in a bucket. They name no file, because operators who are not members read them.
 import type { BucketStatus } from '../../codec/tracker/bucket-status.ts';
-import { formatSize, plural } from '../render/units.ts';
+import { formatSize, formatTime, plural } from '../render/units.ts';
 import { logFile } from './files.ts';
 import { RESTART_COMMANDS, type ServerWarning } from './status.ts';
 
@@ -23,6 +23,7 @@ export function bucketWarnings(bucket: BucketStatus | null): ServerWarning[] {
     const message = `The bucket has lost or changed objects of ${plural(damaged, 'file')}. The store repairs them while a computer that has them is online. To list them: mt server bucket check`;
     warnings.push({ code: 'BUCKET_DAMAGED', message });
   }
+  for (const version of bucket.unreadable) warnings.push({ code: 'BUCKET_DAMAGED', message: unreadableText(version) });
   // Otherwise an earlier warning has the cause.
   if (pending > 0 && problem === null && is_owner !== false) {
     const message = `The bucket does not have all files yet: ${pending} to go. They arrive while a computer that has them is online.`;
@@ -37,6 +38,20 @@ export function bucketWarnings(bucket: BucketStatus | null): ServerWarning[] {
     warnings.push({ code: 'STORE_LEFTOVER', message });
   }
   return warnings;
+}
+
+function unreadableText({ group_id, size, saved_at, standing }: BucketStatus['unreadable'][number]): string {
+  const group = group_id ?? 'GROUP';
+  const saved = saved_at === null ? '' : `, saved ${formatTime(saved_at)}`;
+  const repair =
+    'The store repairs it while a computer that has it is online. To see its path: mt server bucket check.';
+  const remedies = {
+    current: `${repair} To give it up, save another version, and run: mt purge ${group} PATH --earlier-versions`,
+    earlier: `${repair} To give it up: mt purge ${group} PATH --earlier-versions`,
+    unlisted: 'No group lists it. To delete it, with every other unlisted file: mt server bucket forget --unlisted',
+    left: `To delete it, with the rest of its group: mt server bucket forget ${group}`,
+  };
+  return `The bucket keeps the deleted and purged versions of a file in ${group_id ?? 'an unknown group'}, because it cannot tell which of their parts another version needs. That version (${formatSize(size)}${saved}) cannot be read. ${remedies[standing]}`;
 }
 
 /** Returns the warning about a store that runs and does not respond, in a bucket or in a directory. */

@@ -10,7 +10,7 @@ export const bucketStatusSchema = v.strictObject({
   address: v.string(),
   /** Whether the object `owner` names this store; null until it has been read. */
   is_owner: v.nullable(v.boolean()),
-  /** The contents in the bucket, and their bytes before encryption. */
+  /** The contents in the bucket, and the bytes of their objects, with each shared part counted once. */
   contents: countSchema,
   size: countSchema,
   /** The contents that are still to be stored. */
@@ -23,6 +23,15 @@ export const bucketStatusSchema = v.strictObject({
   only_here: countSchema,
   /** The contents that have a missing or corrupt object. */
   damaged: countSchema,
+  /** The first versions whose list of parts cannot be read. Each stops the deletion of its file's other versions. */
+  unreadable: rowsOf({
+    group_id: v.nullable(idSchema),
+    size: countSchema,
+    /** When it was saved, in Unix ms; null if that is unknown. */
+    saved_at: v.nullable(countSchema),
+    /** `left`: its group has ended, or is no longer stored. */
+    standing: v.picklist(['current', 'earlier', 'unlisted', 'left']),
+  }),
   /** The groups that have ended or are no longer stored, whose contents stay until they are forgotten. */
   leftovers: groupSizesSchema,
   /** When the last check ended, in Unix ms; null before the first. */

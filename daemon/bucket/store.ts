@@ -1,5 +1,5 @@
 // The store of `mt server` in an S3 bucket: connects the keeper to the daemon. Only such a store loads this directory.
-import { hash as digest } from 'node:crypto';
+import { hash as digest, randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -78,6 +78,7 @@ export class BucketStore implements Holder {
       isRevived: revivedTestOf(settings.revived),
       fingerprint: client.identity.fingerprint,
       computerName: printable(computerName()),
+      randomHex: (size) => randomBytes(size).toString('hex'),
       listGroups: async (signal) =>
         (await client.listAll('list_own_groups', {}, { signal })).map(({ group_id, created_at }) => ({
           groupId: group_id,
@@ -153,7 +154,7 @@ export class BucketStore implements Holder {
     bucket_take: async () => {
       const { owner } = this.keeper;
       const was_owner = await owner.take();
-      const waitMs = timerDelayMs(Math.max(0, (owner.settlesAtMs ?? 0) - scheduleNowMs()));
+      const waitMs = timerDelayMs(owner.isTakeRecent ? Math.max(0, owner.settlesAtMs! - scheduleNowMs()) : 0);
       return { was_owner, confirms_at: Math.ceil(Date.now() + waitMs) };
     },
     bucket_check: ({ all }, { signal, emit }) => {
@@ -175,9 +176,8 @@ export class BucketStore implements Holder {
   async #moveIn(): Promise<void> {
     await moveIntoBucket({
       ...this.#deps,
-      bucket: this.keeper.bucket,
+      contextOf: (identity) => this.keeper.contextOf(this.keeper.bucket.group(identity).directory),
       formerDirectory: this.#deps.settings.former_directory,
-      requireOwner: () => this.keeper.owner.require(),
       onProgress: (pending, problem) => {
         this.#move = { pending, problem };
       },

@@ -35,7 +35,7 @@ export async function runWithBucketStores(importStories: () => Promise<unknown>)
   const test = suite('with the store in a bucket');
   test.after(() => s3[Symbol.asyncDispose]());
   testOrSkip(test, 'the stories have stored their files in the bucket', refusal, () => {
-    assert.ok([...s3.objects.keys()].some((key) => key.endsWith('.0')));
+    assert.ok([...s3.objects.keys()].some((key) => key.endsWith('.h')));
   });
   test.run();
 }

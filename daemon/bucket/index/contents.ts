@@ -7,7 +7,7 @@
 import type { Statement } from 'better-sqlite3';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import type { DestroyReason } from '../../folder/core/retention.ts';
-import type { StoredContent } from '../objects/format.ts';
+import type { Format, StoredContent } from '../objects/format.ts';
 
 export type Sql = (text: string) => Statement;
 
@@ -24,6 +24,14 @@ export interface Content extends StoredContent {
   readonly state: ContentState;
   /** The bucket may have an object of it. */
   readonly hasObjects: Flag;
+  /** The set of formats in which it was seen or written. If none was, the bucket may have it in any. */
+  readonly formats: number;
+  /** The format that is read; null unless it was stored. */
+  readonly format: Format | null;
+  /** The family that its head named last. */
+  readonly family: string | null;
+  /** The bytes of its own objects, without any parts. */
+  readonly objectsSize: number;
   /** While it is set, the content is neither served nor confirmed. */
   readonly intent: Intent | null;
   /** An unanswered request may still change its objects. */
@@ -61,9 +69,6 @@ export type ContentChange = Partial<Omit<Content, 'id' | 'hash' | 'size'>>;
 /** `dueAtMs` of a content that is being worked on, or for which nothing can be done. */
 export const NEVER = Number.MAX_SAFE_INTEGER;
 export const PAGE_ROWS = 1_000;
-const tally = (row: 'old' | 'new', sign: string): string => `
-  INSERT INTO tallies VALUES (${row}.grp, ${row}.state, ${row}.standing, ${sign}1, ${sign}${row}.size)
-  ON CONFLICT DO UPDATE SET count = count + excluded.count, size = size + excluded.size;`;
 
 /** The rows that have work pending or a flag set. Each condition has a partial index. */
 const SELECTIONS = {
@@ -77,7 +82,7 @@ const SELECTIONS = {
 } as const;
 export type Selection = keyof typeof SELECTIONS;
 
-/** The columns have the names and meanings of `Content`. */
+/** Version 1 of the schema. The columns have the names and meanings of `Content`. */
 export const CONTENTS_SCHEMA = `
   CREATE TABLE contents (
     id INTEGER PRIMARY KEY, grp INTEGER NOT NULL, hash TEXT NOT NULL, size INTEGER NOT NULL,
@@ -98,14 +103,39 @@ export const CONTENTS_SCHEMA = `
   CREATE INDEX lost ON contents (grp) WHERE isLost = 1;
   ${Object.entries(SELECTIONS)
     .map(([name, where]) => `CREATE INDEX "${name}" ON contents (grp) WHERE ${where};`)
-    .join('\n')}
+    .join('\n')}`;
 
+const tally = (row: 'old' | 'new', sign: string): string => `
+  INSERT INTO tallies VALUES (${row}.grp, ${row}.state, ${row}.standing, ${sign}1, ${sign}${row}.size, ${sign}${row}.objectsSize)
+  ON CONFLICT DO UPDATE SET
+    count = count + excluded.count, size = size + excluded.size, objectsSize = objectsSize + excluded.objectsSize;`;
+
+/**
+ * Version 2 adds the formats, and replaces the tallies. Every earlier content has format 1. Its size lacks the trailer
+ * until the next listing.
+ */
+export const FORMATS_SCHEMA = `
+  ALTER TABLE contents ADD COLUMN formats INTEGER NOT NULL DEFAULT 0;
+  ALTER TABLE contents ADD COLUMN format INTEGER;
+  ALTER TABLE contents ADD COLUMN family TEXT;
+  ALTER TABLE contents ADD COLUMN objectsSize INTEGER NOT NULL DEFAULT 0;
+  UPDATE contents SET formats = 1, format = iif(state IN ('stored', 'away'), 1, NULL),
+    objectsSize = size + (size + 65535) / 65536 * 28 WHERE hasObjects;
+
+  DROP TRIGGER IF EXISTS inserted;
+  DROP TRIGGER IF EXISTS deleted;
+  DROP TRIGGER IF EXISTS updated;
+  DROP TABLE IF EXISTS tallies;
   CREATE TABLE tallies (
-    grp INTEGER, state TEXT, standing TEXT, count INTEGER, size INTEGER, PRIMARY KEY (grp, state, standing)
+    grp INTEGER, state TEXT, standing TEXT, count INTEGER, size INTEGER, objectsSize INTEGER,
+    PRIMARY KEY (grp, state, standing)
   ) STRICT, WITHOUT ROWID;
+  INSERT INTO tallies SELECT grp, state, standing, count(*), sum(size), sum(objectsSize) FROM contents GROUP BY 1, 2, 3;
   CREATE TRIGGER inserted AFTER INSERT ON contents BEGIN ${tally('new', '+')} END;
   CREATE TRIGGER deleted AFTER DELETE ON contents BEGIN ${tally('old', '-')} END;
-  CREATE TRIGGER updated AFTER UPDATE OF state, standing ON contents BEGIN ${tally('old', '-')} ${tally('new', '+')} END;`;
+  CREATE TRIGGER updated AFTER UPDATE OF state, standing, objectsSize ON contents
+    WHEN old.state != new.state OR old.standing != new.standing OR old.objectsSize != new.objectsSize
+    BEGIN ${tally('old', '-')} ${tally('new', '+')} END;`;
 
 export interface Totals {
   readonly count: number;
@@ -150,6 +180,18 @@ export class Contents {
     statement.run(...Object.values(change), this.#group, hash);
   }
 
+  /** Records that the bucket may have objects of a content in a set of formats. */
+  addFormats({ hash }: StoredContent, formats: number): void {
+    this.#sql(`UPDATE contents SET formats = formats | ?, hasObjects = 1
+               WHERE grp = ? AND hash = ? AND (formats & ? != ? OR NOT hasObjects)`).run(
+      formats,
+      this.#group,
+      hash,
+      formats,
+      formats,
+    );
+  }
+
   remove({ hash }: StoredContent): void {
     this.#sql('DELETE FROM contents WHERE grp = ? AND hash = ?').run(this.#group, hash);
   }
@@ -190,6 +232,20 @@ export class Contents {
     return statement.all(this.#group, state, Number(isLarge), untilMs, limit) as Content[];
   }
 
+  /** Returns the contents that were published again while they waited for a sweep. */
+  wantedAwaitingSweep(limit: number): Content[] {
+    const statement = this.#sql(`SELECT * FROM contents INDEXED BY by_due WHERE grp = ? AND ${SELECTIONS.unstored}
+      AND state = 'deleting' AND dueAtMs = ${NEVER} AND intent IS NULL LIMIT ?`);
+    return statement.all(this.#group, limit) as Content[];
+  }
+
+  /** Returns the hashes of the contents for which a DELETE may be on its way. */
+  deletingHashes(limit: number): string[] {
+    const statement = this.#sql(`SELECT hash FROM contents INDEXED BY by_due
+                                 WHERE grp = ? AND ${SELECTIONS.unstored} AND state = 'deleting' LIMIT ?`);
+    return statement.pluck().all(this.#group, limit) as string[];
+  }
+
   /** Returns the first revision that needs a content which is not stored. A retired one counts until it is tried. */
   firstPendingRevision(): number | null {
     const statement = this.#sql(`SELECT revision FROM contents INDEXED BY by_revision
@@ -220,6 +276,18 @@ export class Contents {
   totals(states: readonly ContentState[], standings?: readonly Standing[]): Totals {
     const rows = this.#sql('SELECT * FROM tallies WHERE grp = ?').all(this.#group) as (Totals & Content)[];
     return sumOf(rows.filter((row) => states.includes(row.state) && (standings?.includes(row.standing) ?? true)));
+  }
+
+  /** The bytes of the stored contents' own objects. */
+  get objectsSize(): number {
+    const text = "SELECT total(objectsSize) FROM tallies WHERE grp = ? AND state = 'stored'";
+    return this.#sql(text).pluck().get(this.#group) as number;
+  }
+
+  /** Makes every upload and probe due that waits for its next attempt. */
+  retryAll(): void {
+    this.#sql(`UPDATE contents INDEXED BY unstored SET dueAtMs = 0
+      WHERE grp = ? AND ${SELECTIONS.unstored} AND state != 'deleting' AND dueAtMs < ${NEVER}`).run(this.#group);
   }
 
   /** Makes the contents due that have waited for a source. @returns their number. */

@@ -6,10 +6,10 @@ import { getOrInsert } from '../../../codec/maps.ts';
 import type { Cursor } from '../../../codec/tracker/tree-rpc.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
 import type { GroupIdentity } from '../objects/format.ts';
-import { CONTENTS_SCHEMA, Contents, type Sql } from './contents.ts';
+import { CONTENTS_SCHEMA, Contents, FORMATS_SCHEMA, type Sql } from './contents.ts';
+import { FAMILIES_SCHEMA, Families } from './families.ts';
 
-const SCHEMA_VERSION = 1;
-const SCHEMA = `
+const FIRST_SCHEMA = `
   CREATE TABLE store (progress TEXT NOT NULL) STRICT; -- one row, in JSON
   CREATE TABLE groups (
     id        INTEGER PRIMARY KEY,
@@ -18,12 +18,18 @@ const SCHEMA = `
   ) STRICT;
   INSERT INTO store VALUES ('{}');
   ${CONTENTS_SCHEMA}`;
+/** Each step leads from the version of its position to the next. Releases 0.11.0 and 0.12.0 wrote version 1. */
+const MIGRATIONS = [FIRST_SCHEMA, FORMATS_SCHEMA + FAMILIES_SCHEMA];
 
 export interface StoreProgress {
   /** The latest tokens that this store has sent in `owner`. Any of those requests may have been the last to arrive. */
   readonly tokens: readonly string[];
   /** The bucket was taken over, and requests of its former owner may still arrive. */
   readonly isTakeRecent: boolean;
+  /** The trackers went back in time, so this index may have too. */
+  readonly isRewindRecent: boolean;
+  /** Counts the waits that have followed either. */
+  readonly waitCount: number;
   /** Whether the bucket was searched for groups that the trackers do not list. */
   readonly hasListedGroups: boolean;
   /** Unix ms. The first start counts as a scrub, but not as a check. */
@@ -44,6 +50,8 @@ export interface GroupProgress {
   readonly applied: number;
   /** The number of completed listings of the directory. The first one builds the index. */
   readonly listingCount: number;
+  /** The `waitCount` after whose wait the directory was searched for heads; null if that is due anyway. */
+  readonly surveyedWait: number | null;
   /** Every content that the bucket had at first is claimed. */
   readonly isDeclared: boolean;
   /** When all contents were last compared with the trackers, in Unix ms; null if that is due. */
@@ -55,6 +63,8 @@ export interface GroupProgress {
 const NEW_STORE: StoreProgress = {
   tokens: [],
   isTakeRecent: false,
+  isRewindRecent: false,
+  waitCount: 0,
   hasListedGroups: false,
   scrubbedAtMs: null,
   checkedAtMs: null,
@@ -68,6 +78,7 @@ const NEW_GROUP: GroupProgress = {
   cursor: null,
   applied: 0,
   listingCount: 0,
+  surveyedWait: 0,
   isDeclared: false,
   reviewedAtMs: null,
   scrubbedId: 0,
@@ -80,8 +91,9 @@ export class BucketIndex {
   /** @throws MtError INTERNAL if a newer release wrote the database. */
   constructor(db: Sqlite) {
     const version = db.pragma('user_version', { simple: true }) as number;
-    if (version > SCHEMA_VERSION) throw newerDataError('INTERNAL', db.name);
-    if (version === 0) db.transaction(() => db.exec(`${SCHEMA} PRAGMA user_version = ${SCHEMA_VERSION}`))();
+    if (version > MIGRATIONS.length) throw newerDataError('INTERNAL', db.name);
+    const steps = MIGRATIONS.slice(version).join('');
+    if (steps) db.transaction(() => db.exec(`${steps} PRAGMA user_version = ${MIGRATIONS.length}`))();
     db.pragma('synchronous = NORMAL');
     // A page of contents changes up to a thousand pages of the index by hash, and each checkpoint costs two fsyncs.
     db.pragma('wal_autocheckpoint = 8000');
@@ -114,6 +126,15 @@ export class BucketIndex {
     return rows.map(({ id, directory }) => new GroupIndex(this.#sql, id, directory));
   }
 
+  /** Call it after a start. @param endAtMs when every request of the last run has arrived. */
+  resumeFamilies(endAtMs: number): void {
+    Families.resume(this.#sql, endAtMs);
+  }
+
+  forgetUploads(): void {
+    Families.forgetUploads(this.#sql);
+  }
+
   transaction<T>(work: () => T): T {
     return this.#db.transaction(work)();
   }
@@ -132,14 +153,21 @@ export class BucketIndex {
 export class GroupIndex {
   readonly directory: string;
   readonly contents: Contents;
+  readonly families: Families;
   readonly #sql: Sql;
   readonly #id: number;
 
   constructor(sql: Sql, id: number, directory: string) {
     this.directory = directory;
     this.contents = new Contents(sql, id);
+    this.families = new Families(sql, id);
     this.#sql = sql;
     this.#id = id;
+  }
+
+  /** The bytes of the stored objects, with each part counted once. */
+  get size(): number {
+    return this.contents.objectsSize + this.families.size;
   }
 
   get progress(): GroupProgress {

@@ -1,18 +1,22 @@
-// The only code that deletes contents from the bucket.
+// The only code that decides to delete a content from the bucket.
 //
 //   intent ──▶ a listing of the log archive ──▶ a new token in `owner` ──▶ the reason again ──▶ eviction in the log
-//          ──▶ deleting ──▶ DELETE ──▶ no row
+//          ──▶ deleting ──▶ a sweep, if it is in a family ──▶ DELETE ──▶ no row
 //
 // Until the row is `deleting`, the content is whole, and any step can spare it.
 import { backoffMs } from '../../../codec/backoff.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { type Content, NEVER, PAGE_ROWS } from '../index/contents.ts';
-import { isBucketError } from '../objects/storage.ts';
+import { BOTH_FORMATS, HEADED } from '../objects/format.ts';
+import { hasParts } from '../objects/part-format.ts';
+import { mayStillArrive, nullIfUnusable } from '../objects/storage.ts';
+import { noteHead } from './marks.ts';
 import { SETTLE_MS } from './ownership.ts';
 import type { DirectoryContext } from './ports.ts';
 import { REQUESTS_AT_ONCE } from './review.ts';
 
 const RETRY = { minMs: 1_000, maxMs: SETTLE_MS };
+const NOT_IN_BUCKET = { state: 'wanted', hasObjects: 0, formats: 0, format: null, family: null } as const;
 
 /** The steps that a group's state decides. */
 export interface Consent {
@@ -35,6 +39,7 @@ export async function destroyDoomed(context: DirectoryContext, consent: Consent)
     });
     if (inBucket.length === 0) continue;
 
+    using _ = owner.announceDeletion(inBucket);
     if (owner.isOwner !== false) await archive.requireListing(signal);
     if (owner.isOwner === false || !(await owner.renew())) {
       // Another store's contents are served as long as they exist, unless they were purged.
@@ -48,6 +53,7 @@ export async function destroyDoomed(context: DirectoryContext, consent: Consent)
         // An upload that was not acknowledged may still arrive.
         const isUnsettled = content.state === 'stored' ? 0 : 1;
         contents.update(content, { state: 'deleting', isUnsettled, dueAtMs: 0, failure: null, failureCount: 0 });
+        if (content.formats === 0) contents.addFormats(content, BOTH_FORMATS);
       }
     });
     await deleteAll(context, released);
@@ -66,12 +72,13 @@ async function deleteAll(context: DirectoryContext, all: readonly Content[]): Pr
   await forEachConcurrently(all, REQUESTS_AT_ONCE, async ({ hash }) => {
     const content = contents.get(hash)!;
     try {
+      if (await leaveToSweeps(context, content)) return;
       await archive.requireListing(signal);
       await owner.require();
-      await objects.delete(content, signal);
+      await objects.delete(content, content.formats, signal);
     } catch (error) {
       signal.throwIfAborted();
-      const isUnsettled = isBucketError(error) && !error.isUnanswered ? content.isUnsettled : 1;
+      const isUnsettled = mayStillArrive(error) ? 1 : content.isUnsettled;
       const dueAtMs = ports.clock.monotonicMs() + backoffMs(RETRY, content.failureCount);
       contents.update(content, { isUnsettled, dueAtMs, failure: 'bucket', failureCount: content.failureCount + 1 });
       return;
@@ -80,7 +87,27 @@ async function deleteAll(context: DirectoryContext, all: readonly Content[]): Pr
     // While a request may still arrive, the name is not written. It is deleted once more after that time.
     const cleared = { isUnsettled: 0, failure: null, failureCount: 0 } as const;
     if (content.isUnsettled) contents.update(content, { ...cleared, dueAtMs: ports.clock.monotonicMs() + SETTLE_MS });
-    else if (content.intent === null) contents.update(content, { ...cleared, state: 'wanted', hasObjects: 0 });
+    else if (content.intent === null) contents.update(content, { ...cleared, ...NOT_IN_BUCKET });
     else contents.remove(content);
   });
+}
+
+/** Requests a sweep of each family that has the content. @returns false if none has. @throws MtError */
+async function leaveToSweeps(context: DirectoryContext, content: Content): Promise<boolean> {
+  const { index, group, objects, signal } = context;
+  const { contents, families } = group;
+  // A listing may have shown its head, and omitted its marker.
+  if (content.formats & HEADED && objects.isParted(content) && families.membershipsOf(content).length === 0) {
+    const head = await objects.headed.head(content, signal).catch(nullIfUnusable);
+    if (hasParts(head)) noteHead(context, content, head);
+  }
+
+  const memberships = families.membershipsOf(content);
+  if (memberships.length === 0) return false;
+  index.transaction(() => {
+    for (const { family } of memberships) families.put(family, { isSweepDue: 1, dueAtMs: 0 });
+    // With a failure, a purge of the content counts as pending.
+    contents.update(content, { dueAtMs: NEVER, failure: 'bucket' });
+  });
+  return true;
 }

@@ -14,7 +14,7 @@ import { type GroupContext, retentionOf } from './ports.ts';
 
 /** Reads the feed to its end. @throws MtError */
 export async function readFeed(context: GroupContext): Promise<void> {
-  const { index, group, trackers, identity, ports } = context;
+  const { index, group, owner, trackers, identity, ports } = context;
   for (let after: string | null = null; ;) {
     const { epoch, joined, purged, revision: since, cursor } = group.progress;
     const page = await trackers.changes({ since, after, ...(cursor && { cursor }) });
@@ -22,13 +22,16 @@ export async function readFeed(context: GroupContext): Promise<void> {
       throw new MtError('NO_SUCH_GROUP', `Another group has the name ${identity.groupId} now`);
 
     // After a restore or a new membership, the group may lack contents that nobody has deleted.
-    const isForgotten = page.epoch !== epoch || page.forked === true || page.revision < since || page.joined !== joined;
+    const isRewound = page.epoch !== epoch || page.forked === true || page.revision < since;
+    const isForgotten = isRewound || page.joined !== joined;
+    if (isRewound && epoch !== null) owner.onRewound();
     const mustReload: boolean = (isForgotten && (since > 0 || after !== null)) || (since > 0 && page.horizon > since);
     index.transaction(() => {
       if (isForgotten) {
         group.contents.forgetStandings();
         group.contents.claimAll();
         group.save({ isDeclared: false, applied: 0 });
+        if (group.progress.listingCount > 0) group.save({ surveyedWait: null });
       }
       if (isForgotten || mustReload || (page.purged ?? 0) !== purged) group.save({ reviewedAtMs: null });
       const next = { revision: page.revision, at: page.revision_at };

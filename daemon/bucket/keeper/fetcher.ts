@@ -16,13 +16,13 @@ import type { FetchedContent, FolderTransfers, Receiver, Wanted } from '../../ne
 import type { LocalCopy } from '../../storage/local-content/holder.ts';
 import { type ReadAccess, versionRefOf } from '../../transfers/reader/ports.ts';
 import type { Reader } from '../../transfers/reader/reader.ts';
-import type { GroupObjects } from '../objects/bucket.ts';
-import { lastObjectOf, OBJECT_SIZE, type StoredContent } from '../objects/format.ts';
+import type { Content } from '../index/contents.ts';
+import { HEADED, lastObjectOf, type StoredContent } from '../objects/format.ts';
 import type { Fetch, Fetched, KeeperPorts } from './ports.ts';
 import { StagingCache } from './staging-cache.ts';
 
 const PUTS_AT_ONCE = 64;
-/** Each upload of several objects has about 48 MiB in memory. */
+/** Each upload of more than 8 MiB has about 48 MiB in memory. */
 const LARGE_UPLOADS_MAX = 2;
 const STREAM_TIMEOUT_MS = 30_000;
 
@@ -208,15 +208,11 @@ export class Fetcher {
   }
 
   /** Downloads an earlier version from the bucket, and offers it as a basis until the result is disposed of. */
-  async #bringBack({ group, fetch }: Item, basis: StoredContent, path: string): Promise<Disposable> {
-    const objects: GroupObjects = group.objects;
-    const { manifest } = await objects.trailer(basis, fetch.signal);
+  async #bringBack({ group, fetch }: Item, basis: Content, path: string): Promise<Disposable> {
+    const { trailer, chunks } = await group.objects.open(basis, basis.format ?? HEADED, fetch.signal);
+    const { manifest } = trailer;
     await using file = await open(path, 'wx');
-    await forEachConcurrently(Array(lastObjectOf(basis) + 1).keys(), LARGE_UPLOADS_MAX, async (object) => {
-      const start = object * OBJECT_SIZE;
-      const bytes = await objects.read(basis, start, Math.min(basis.size, start + OBJECT_SIZE), fetch.signal);
-      await file.write(bytes, 0, bytes.length, start);
-    });
+    for await (const bytes of chunks) await file.writeFile(bytes);
     const key = `${group.identity.groupId} ${basis.hash}`;
     const identity = identityOf(await file.stat({ bigint: true }));
     this.#bases.set(key, { ...identity, path, within: null, manifest: () => manifest, report: () => {} });

@@ -1,4 +1,4 @@
-// Keeps one group in the bucket. Its rounds run one at a time, and only uploads, reads and scrubs run beside them.
+// Keeps one group in the bucket. Its rounds run one at a time. Uploads, reads, sweeps and scrubs run beside them.
 //
 //   feed ──▶ first listing ──▶ claims ──▶ review ──▶ uploads begin ──▶ deletions ──▶ claims and report
 import { MtError } from '../../../codec/errors.ts';
@@ -9,11 +9,14 @@ import { type Content, NEVER } from '../index/contents.ts';
 import type { GroupIdentity } from '../objects/format.ts';
 import { destroyDoomed } from './destroyer.ts';
 import { readFeed } from './feed.ts';
+import { listDirectory } from './listing.ts';
 import { Loop } from './loop.ts';
+import { markAwayIfLoss } from './marks.ts';
 import type { DirectoryContext, GroupContext } from './ports.ts';
 import { Reporter } from './reporter.ts';
-import { markAwayIfLoss, REQUESTS_AT_ONCE, review, reviewAll } from './review.ts';
-import { listDirectory } from './scrub.ts';
+import { type Proven, READING_MS_MAX, ReusedParts } from './reused-parts.ts';
+import { REQUESTS_AT_ONCE, review, reviewAll } from './review.ts';
+import { sweepDue } from './sweeps.ts';
 import { Uploads } from './uploads.ts';
 
 /** The pause between two reviews of the whole group, which no event requests. */
@@ -27,6 +30,8 @@ export class GroupKeeper {
   readonly uploads: Uploads;
   readonly #closing = new AbortController();
   readonly #loop: Loop;
+  readonly #sweeps: Loop;
+  readonly #reusedParts: ReusedParts;
   #isFeedDue = true;
   #hasNewSources = false;
   #sourcesDueAtMs = 0;
@@ -35,10 +40,17 @@ export class GroupKeeper {
     const { ports, group } = directory;
     const { signal } = this.#closing;
     const trackers = ports.trackersOf(identity.groupId, signal);
-    this.context = { ...directory, identity, trackers, signal, wake: () => this.#loop.wake() };
+    const wake = (): void => this.#loop.wake();
+    const onAway = (): void => {
+      directory.onAway();
+      wake();
+    };
+    this.context = { ...directory, identity, trackers, signal, wake, onAway, onChange: wake };
     this.reporter = new Reporter(this.context);
     this.uploads = new Uploads(this.context);
     this.#loop = new Loop(ports, signal, () => this.#round());
+    this.#sweeps = new Loop(ports, signal, () => sweepDue(this.context));
+    this.#reusedParts = new ReusedParts(this.context, (content, error) => this.onReadError(content, error));
 
     group.save({ identity });
     trackers.watch(({ sources }) => {
@@ -52,6 +64,7 @@ export class GroupKeeper {
   async close(): Promise<void> {
     this.#closing.abort(new MtError('CANCELLED', 'The store has stopped keeping the group'));
     await this.#loop.between(() => this.uploads.close());
+    await this.#sweeps.between(async () => {});
   }
 
   /** Returns a content that may be served. Of one that is away, the readable pieces are. */
@@ -72,27 +85,30 @@ export class GroupKeeper {
    * @returns the hashes of the contents that the bucket has now, and that the store will keep.
    */
   async confirm(hashes: readonly string[], { isForReading = false } = {}): Promise<Set<string>> {
-    const { owner, objects, signal } = this.context;
+    const { owner, objects, signal, ports } = this.context;
+    const readUntilMs = ports.clock.monotonicMs() + READING_MS_MAX;
     const isKept = (hash: string): boolean => this.find(hash)?.state === 'stored';
     const mayConfirm = async (): Promise<boolean> =>
-      isForReading ||
-      (owner.settlesAtMs === null && (await owner.check().catch(() => false)) && owner.settlesAtMs === null);
+      isForReading || (!owner.isTakeRecent && (await owner.check().catch(() => false)) && !owner.isTakeRecent);
     const asked = [...new Set(hashes)].flatMap((hash) => (isKept(hash) ? this.find(hash)! : []));
     if (asked.length === 0 || !(await mayConfirm())) return new Set();
 
     const restorable = isForReading ? asked : await this.#restorableOf(asked).catch(() => []);
-    const found: Content[] = [];
+    const found: Proven[] = [];
     // After any other error than a loss, the rest is not tried.
     await forEachConcurrently(restorable, 2 * REQUESTS_AT_ONCE, async (content) => {
       try {
-        await objects.confirm(content, signal);
-        found.push(content);
+        const { head } = await objects.confirm(content, signal);
+        found.push({ content, head });
       } catch (error) {
         this.onReadError(content, error);
         if (isKept(content.hash)) throw error;
       }
     }).catch(() => {});
-    return new Set((await mayConfirm()) ? found.map(({ hash }) => hash).filter(isKept) : []);
+    const intact = isForReading
+      ? found.map(({ content }) => content)
+      : await this.#reusedParts.filterIntact(found, readUntilMs);
+    return new Set((await mayConfirm()) ? intact.map(({ hash }) => hash).filter(isKept) : []);
   }
 
   /** Runs a round now, after `prepare`, with what the trackers have at this moment. @throws MtError */
@@ -103,6 +119,12 @@ export class GroupKeeper {
       prepare();
       await this.#round().finally(() => this.#loop.wake());
     });
+  }
+
+  /** Runs the sweeps that are due now, and then the round that removes their rows. @throws MtError */
+  async runSweeps(): Promise<void> {
+    await this.#sweeps.between(() => sweepDue(this.context));
+    await this.runRound();
   }
 
   /** Returns the contents that a server which is restored from the bucket would list. @throws MtError */
@@ -133,6 +155,8 @@ export class GroupKeeper {
       const mayFetch = group.progress.isDeclared && owner.isOwner === true && !health.fails('put', 'get', 'owner');
       const uploadAtMs = this.uploads.start(mayFetch);
       const deleteAtMs = await this.#destroy().finally(() => this.reporter.flush());
+      // Only a round that has read the feed knows whether the trackers went back in time.
+      this.#sweeps.wake();
       return Math.min(retryAtMs, uploadAtMs, deleteAtMs);
     } catch (error) {
       // A refused commit may be the only sign of a restore.

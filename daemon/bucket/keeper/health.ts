@@ -1,6 +1,6 @@
 // Records which kinds of request to the bucket fail, for the status and so that nothing is fetched in vain.
 import { MINUTE_MS } from '../../../codec/time.ts';
-import { OWNER_KEY } from '../objects/bucket.ts';
+import { OWNER_KEY } from '../objects/requests.ts';
 import { type BucketError, isBucketError, isLoss, type ObjectStorage } from '../objects/storage.ts';
 import type { KeeperPorts } from './ports.ts';
 

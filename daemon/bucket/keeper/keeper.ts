@@ -1,29 +1,39 @@
 // Keeps a store's groups in its bucket: follows the groups that come and go, watches the bucket and its owner, and
 // scrubs. A group that has ended stays in the bucket until the operator forgets it.
+
+import { LRUCache } from 'lru-cache';
 import { backoffMs } from '../../../codec/backoff.ts';
 import type { LogPorts } from '../../../codec/control/bucket.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { DAY_MS } from '../../../codec/time.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { type Content, NEVER, sumOf, type Totals } from '../index/contents.ts';
 import type { BucketIndex } from '../index/index.ts';
 import { Bucket } from '../objects/bucket.ts';
+import type { Geometry } from '../objects/part-format.ts';
 import { isBucketError, type ObjectStorage } from '../objects/storage.ts';
 import { AwayRetries } from './away-retries.ts';
 import { BucketLog } from './bucket-log.ts';
 import { type Consent, destroyDoomed } from './destroyer.ts';
 import { GroupKeeper } from './group-keeper.ts';
 import { BucketHealth } from './health.ts';
+import { listDirectory, survey } from './listing.ts';
 import { Loop } from './loop.ts';
-import { Ownership } from './ownership.ts';
+import { Ownership, SETTLE_MS } from './ownership.ts';
 import type { DirectoryContext, KeeperPorts } from './ports.ts';
-import { withPaths } from './review.ts';
-import { listDirectory, readBack, readSample } from './scrub.ts';
+import { probe } from './probe.ts';
+import { REQUESTS_AT_ONCE, withPaths } from './review.ts';
+import { readBack, readSample } from './scrub.ts';
+import { sweepDue } from './sweeps.ts';
+import { Turns } from './turns.ts';
 
 const SCRUB_DAYS = 7;
 /** A scrub reads this share of the contents back, up to about this size. */
 const SAMPLE = { share: 1 / 26, size: 10 * 2 ** 30 };
 /** A scrub goes on after this many unreadable contents, so that they hide no other damage. More are an outage. */
 const UNREADABLE_MAX = 8;
+/** A scrub remembers this many of the parts that it has read. */
+const READ_PARTS_MAX = 200_000;
 const PROBE_RETRY = { minMs: 500, maxMs: 30_000 };
 
 /** @param total about how many contents the scrub reads. */
@@ -37,6 +47,8 @@ export interface KeeperDeps {
   readonly logStorage: ObjectStorage;
   readonly logPorts: LogPorts;
   readonly storeKey: Uint8Array;
+  /** The simulator has parts of a few bytes. */
+  readonly geometry?: Geometry;
 }
 
 export class Keeper {
@@ -50,6 +62,8 @@ export class Keeper {
   readonly #closing = new AbortController();
   /** By group id. */
   readonly #groups = new Map<string, GroupKeeper>();
+  /** By directory. */
+  readonly #turns = new Map<string, Turns>();
   /** An outage of the bucket must not delay the groups, and a scrub neither of the others. */
   readonly #loops: Readonly<Record<'groups' | 'bucket' | 'scrub' | 'away', Loop>>;
   #probeCount = 0;
@@ -64,7 +78,7 @@ export class Keeper {
       else ports.log.info('the bucket responds again');
       this.#wakeAll();
     });
-    this.bucket = new Bucket(this.health.storage, deps.storeKey);
+    this.bucket = new Bucket(this.health.storage, deps.storeKey, deps.geometry);
     const { bucket, health } = this;
     const onChange = (): void => {
       this.archive.onOwnerChange();
@@ -88,6 +102,7 @@ export class Keeper {
         isCostly: true,
       }),
     };
+    index.resumeFamilies(ports.clock.monotonicMs() + SETTLE_MS);
     if (index.progress.scrubbedAtMs === null) index.save({ scrubbedAtMs: ports.clock.wallMs() });
     this.#loops.bucket.wake();
   }
@@ -117,7 +132,7 @@ export class Keeper {
   ended(): DirectoryContext[] {
     const running = new Set(this.groups().map(({ context }) => context.group.directory));
     const all = this.knowsGroups ? this.#deps.index.groups() : [];
-    return all.filter(({ directory }) => !running.has(directory)).map(({ directory }) => this.#contextOf(directory));
+    return all.filter(({ directory }) => !running.has(directory)).map(({ directory }) => this.contextOf(directory));
   }
 
   /** Starts and stops groups. Nothing is claimed before the first call. */
@@ -157,7 +172,10 @@ export class Keeper {
       isReady: ({ intent }) => intent === 'forgotten' || intent === 'purged',
       release: async (contents) => contents,
     };
-    for (const context of this.ended()) nextMs = Math.min(nextMs, await destroyDoomed(context, consent));
+    for (const context of this.ended()) {
+      await destroyDoomed(context, consent);
+      nextMs = Math.min(nextMs, await sweepDue(context), await destroyDoomed(context, consent));
+    }
     this.#loops.groups.wake(nextMs);
     return nextMs;
   }
@@ -172,6 +190,14 @@ export class Keeper {
     for (const context of this.ended()) {
       const { group } = context;
       if (group.progress.listingCount === 0) await listDirectory(context);
+      // A listing does not show whether a content with parts is whole.
+      for (const page of group.contents.pages('unstored')) {
+        const found = page.filter(
+          (content) =>
+            content.state === 'unsure' && content.intent === null && !this.owner.mayBeDeletedByOther(content),
+        );
+        await forEachConcurrently(found, REQUESTS_AT_ONCE, (content) => probe(context, content, context.signal));
+      }
       for (const page of group.contents.pages('all', 0, 1)) {
         if (group.progress.identity !== null) break;
         await withPaths(context, page);
@@ -191,7 +217,7 @@ export class Keeper {
     this.#closing.signal.throwIfAborted();
     for (const [groupId, identity] of listed) {
       if (this.#groups.has(groupId)) continue;
-      this.#groups.set(groupId, new GroupKeeper(this.#contextOf(this.bucket.group(identity).directory), identity));
+      this.#groups.set(groupId, new GroupKeeper(this.contextOf(this.bucket.group(identity).directory), identity));
     }
     if (!this.knowsGroups) this.#loops.scrub.wake();
     this.knowsGroups = true;
@@ -219,7 +245,7 @@ export class Keeper {
     if (!this.knowsGroups) return NEVER;
 
     // The former owner may have written and deleted until the takeover, and its requests may have arrived since.
-    const hasSettled = owner.settlesAtMs !== null && clock.monotonicMs() >= owner.settlesAtMs;
+    const hasSettled = !owner.isSettled && owner.hasWaited;
     if (hasSettled || index.progress.scrubbedAtMs === 0) {
       const { settlesAtMs } = owner;
       await this.#scrub('none');
@@ -237,12 +263,14 @@ export class Keeper {
     const failures: unknown[] = [];
     const tolerates = (error: unknown): boolean =>
       reads !== 'none' && isBucketError(error) && failures.push(error) <= UNREADABLE_MAX;
+    const readParts = reads === 'none' ? {} : { readParts: new LRUCache<string, true>({ max: READ_PARTS_MAX }) };
     for (const keeper of this.groups()) {
       const signals = [keeper.context.signal, signal ?? []].flat();
-      const context = { ...keeper.context, signal: AbortSignal.any(signals), tolerates };
+      const context = { ...keeper.context, signal: AbortSignal.any(signals), tolerates, ...readParts };
       const { contents } = context.group;
-      if (context.group.progress.listingCount === 0) await keeper.runRound();
-      await listDirectory(context).finally(context.wake);
+      const { listingCount, reviewedAtMs } = context.group.progress;
+      if (listingCount === 0 || reviewedAtMs === null) await keeper.runRound();
+      await (reads === 'none' ? survey : listDirectory)(context).finally(context.wake);
       if (reads === 'none') continue;
 
       const { count, size } = contents.totals(['stored']);
@@ -256,19 +284,23 @@ export class Keeper {
     if (failures.length > 0) throw failures[0];
   }
 
-  #contextOf(directory: string): DirectoryContext {
+  /** Returns what the work in a directory needs, whether or not its group runs. */
+  contextOf(directory: string): DirectoryContext {
     const { ports, index } = this.#deps;
     const { owner, health, archive } = this;
     const objects = this.bucket.groupAt(directory);
     const onAway = (): void => this.#loops.away.wake();
     const { signal } = this.#closing;
-    return { ports, index, owner, health, archive, group: index.group(directory), objects, onAway, signal };
+    const turns = this.#turns.getOrInsertComputed(directory, () => new Turns());
+    const group = index.group(directory);
+    return { ports, index, owner, health, archive, group, objects, turns, onAway, onChange: () => {}, signal };
   }
 
   #wakeAll(): void {
     this.#loops.bucket.wake(this.#deps.ports.clock.monotonicMs() + PROBE_RETRY.minMs);
     this.#loops.scrub.wake();
-    if (this.knowsGroups && !this.#deps.index.progress.hasListedGroups) this.#loops.groups.wake();
+    const awaitsSweep = this.ended().some(({ group }) => group.families.nextDueMs() < NEVER);
+    if (this.knowsGroups && (awaitsSweep || !this.#deps.index.progress.hasListedGroups)) this.#loops.groups.wake();
     for (const { context } of this.#groups.values()) context.wake();
   }
 }

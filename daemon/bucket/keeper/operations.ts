@@ -1,14 +1,24 @@
 // What `mt server status` and `mt server bucket` ask of the keeper.
 import { type BucketApi, LISTED_CONTENTS_MAX } from '../../../codec/control/bucket.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
+import type { BucketStatus } from '../../../codec/tracker/bucket-status.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
-import { type ContentState, type Selection, type Standing, sumOf, type Totals } from '../index/contents.ts';
+import {
+  type Content,
+  type ContentState,
+  type Selection,
+  type Standing,
+  sumOf,
+  type Totals,
+} from '../index/contents.ts';
 import type { Keeper } from './keeper.ts';
 import type { DirectoryContext } from './ports.ts';
 import { withPaths } from './review.ts';
 
 type Files = Result<BucketApi, 'bucket_forget'>['files'];
 
+/** The status names this many of the versions that stop a sweep. */
+const UNREADABLE_MAX = 10;
 const IN_BUCKET = ['stored', 'away'] as const;
 
 /** Reads the status from the index alone. */
@@ -27,15 +37,18 @@ export function statusOf(keeper: Keeper): Omit<Result<BucketApi, 'bucket_status'
   return {
     is_owner: keeper.owner.isOwner,
     contents: stored.count,
-    size: stored.size,
+    size: [...running, ...ended].reduce((sum, { group }) => sum + group.size, 0),
     groups: running.flatMap(({ group }) => {
       const { identity } = group.progress;
-      return identity ? { group_id: identity.groupId, size: group.contents.totals(['stored']).size } : [];
+      return identity ? { group_id: identity.groupId, size: group.size } : [];
     }),
     pending: Math.max(unstored, behind),
     is_uploading: keeper.health.isUploading,
     unlisted: totalsOf(running, IN_BUCKET, ['unlisted']).count,
     damaged: totalsOf(running, ['away']).count,
+    unreadable: [...running, ...ended]
+      .flatMap((context) => unreadableOf(context, ended.includes(context)))
+      .slice(0, UNREADABLE_MAX),
     leftovers,
     checked_at: keeper.checkedAtMs,
     full_check_days: keeper.fullScrubDays(stored),
@@ -58,12 +71,13 @@ export async function check(
   });
 
   const running = keeper.groups().map(({ context }) => context);
+  const unfinished = unfinishedStoppersOf(running, () => true);
   return {
     contents: totalsOf(running, IN_BUCKET).count,
     read: read.count,
     read_size: read.size,
-    damaged: totalsOf(running, ['away']).count,
-    files: await listFiles(running, 'away'),
+    damaged: totalsOf(running, ['away']).count + unfinished.length,
+    files: [...(await listFiles(running, 'away')), ...unfinished].slice(0, LISTED_CONTENTS_MAX),
   };
 }
 
@@ -88,12 +102,16 @@ export function forget(
 
     const contexts = [...ended, ...running.map(({ context }) => context)];
     const selection = groupId === null ? 'unlisted' : 'all';
-    const { count, size } = totalsOf(contexts, IN_BUCKET, groupId === null ? ['unlisted'] : undefined);
-    const result = { contents: count, size, files: await listFiles(contexts, selection) };
+    const whole = totalsOf(contexts, IN_BUCKET, groupId === null ? ['unlisted'] : undefined);
+    const unfinished = unfinishedStoppersOf(contexts, ({ standing }) => groupId !== null || standing === 'unlisted');
+    const { count, size } = sumOf([whole, ...unfinished.map((file) => ({ count: 1, size: file.size }))]);
+    const files = [...(await listFiles(contexts, selection)), ...unfinished].slice(0, LISTED_CONTENTS_MAX);
+    const result = { contents: count, size, files };
     if (isDryRun) return result;
 
     for (const context of ended) markForgotten(context, selection);
     for (const group of running) await group.runRound(() => markForgotten(group.context, selection));
+    for (const group of running) await group.runSweeps();
     await keeper.destroyEnded();
     return result;
   });
@@ -116,6 +134,31 @@ async function listFiles(contexts: readonly DirectoryContext[], selection: Selec
     for (const { path, size } of await withPaths(context, inBucket)) files.push({ group_id, path, size });
   }
   return files;
+}
+
+/** Returns the versions whose unreadable head has stopped a sweep. */
+function stoppersOf({ group: { contents, families } }: DirectoryContext, limit: number): Content[] {
+  return families.stoppers(limit).flatMap((hash) => contents.get(hash) ?? []);
+}
+
+function unreadableOf(context: DirectoryContext, hasEnded: boolean): BucketStatus['unreadable'] {
+  const standings = { new: 'earlier', retired: 'earlier', current: 'current', unlisted: 'unlisted' } as const;
+  return stoppersOf(context, UNREADABLE_MAX).map(({ size, versionAtMs, standing }) => ({
+    group_id: context.group.progress.identity?.groupId ?? null,
+    size,
+    saved_at: versionAtMs === null ? null : Math.max(0, Math.floor(versionAtMs)),
+    standing: hasEnded ? 'left' : standings[standing],
+  }));
+}
+
+/** Lists the versions that stop a sweep and were never found whole, since no total counts them. */
+function unfinishedStoppersOf(contexts: readonly DirectoryContext[], isSelected: (content: Content) => boolean): Files {
+  return contexts.flatMap((context) => {
+    const group_id = context.group.progress.identity?.groupId ?? null;
+    return stoppersOf(context, LISTED_CONTENTS_MAX)
+      .filter((content) => (content.state === 'wanted' || content.state === 'unsure') && isSelected(content))
+      .map(({ path, size }) => ({ group_id, path, size }));
+  });
 }
 
 function totalsOf(

@@ -7,12 +7,14 @@ import type { FolderTrackers, ListedVersion } from '../../folder/ports/trackers.
 import type { FetchedContent } from '../../network/flow/folder-ports.ts';
 import type { Content } from '../index/contents.ts';
 import type { BucketIndex, GroupIndex } from '../index/index.ts';
-import type { GroupObjects, Upload } from '../objects/bucket.ts';
 import type { GroupIdentity } from '../objects/format.ts';
+import type { GroupObjects, ReadParts } from '../objects/group-objects.ts';
+import type { Upload } from '../objects/upload.ts';
 import type { Retention } from '../plan/verdict.ts';
 import type { BucketLog } from './bucket-log.ts';
 import type { BucketHealth } from './health.ts';
 import type { Ownership } from './ownership.ts';
+import type { Turns } from './turns.ts';
 
 export type KeeperClock = Pick<Clock, 'wallMs' | 'lowerBoundMs' | 'monotonicMs' | 'at' | 'pause'>;
 
@@ -47,6 +49,8 @@ export interface KeeperPorts {
   readonly computerName: string;
   readonly undoDays: number | undefined;
   readonly isRevived: RevivedTest;
+  /** Returns random bytes in hex. */
+  randomHex(size: number): string;
   /** Lists the groups that the store is a member of. @throws MtError */
   listGroups(signal: AbortSignal): Promise<GroupIdentity[]>;
   trackersOf(groupId: string, signal: AbortSignal): GroupTrackers;
@@ -64,9 +68,14 @@ export interface DirectoryContext {
   readonly archive: BucketLog;
   readonly group: GroupIndex;
   readonly objects: GroupObjects;
+  readonly turns: Turns;
   readonly signal: AbortSignal;
   /** Called when a content has been marked away. */
   onAway(): void;
+  /** Called when a sweep has left work for the destroyer or for an upload. */
+  onChange(): void;
+  /** Set during a scrub, so that it reads a part once for all versions. */
+  readonly readParts?: ReadParts;
   /** Reports whether a scrub goes on after this failure of one content, which is no loss. */
   readonly tolerates?: (error: unknown) => boolean;
 }

@@ -3,9 +3,9 @@ import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { listingOf, VERSIONS_PER_FILE_MAX } from '../../folder/core/retention.ts';
 import { hashBytesOf } from '../../folder/ports/trackers.ts';
 import { type Content, PAGE_ROWS } from '../index/contents.ts';
-import { isBucketError, isLoss } from '../objects/storage.ts';
 import { type Facts, judge, withThinning } from '../plan/verdict.ts';
 import { readVersions } from './feed.ts';
+import { markAwayIfLoss } from './marks.ts';
 import { type DirectoryContext, type GroupContext, retentionOf } from './ports.ts';
 import { hashesOf } from './reporter.ts';
 
@@ -83,7 +83,7 @@ function record({ index, group: { contents }, ports }: GroupContext, all: readon
  */
 export async function withPaths(context: DirectoryContext, contents: readonly Content[]): Promise<Content[]> {
   const { group, objects, signal } = context;
-  const nameless = contents.filter(({ path, state }) => path === null && state === 'stored');
+  const nameless = contents.filter(({ path, state }) => path === null && (state === 'stored' || state === 'away'));
   await forEachConcurrently(nameless, REQUESTS_AT_ONCE, async (content) => {
     try {
       const { path, versionAtMs, group: identity } = await objects.trailer(content, signal);
@@ -94,15 +94,4 @@ export async function withPaths(context: DirectoryContext, contents: readonly Co
     }
   }).catch(() => signal.throwIfAborted());
   return contents.map((content) => group.contents.get(content.hash) ?? content);
-}
-
-/** Stops counting a stored content, if the error shows that the bucket has lost or withholds a part of it. */
-export function markAwayIfLoss(context: DirectoryContext, content: Content, error: unknown): boolean {
-  const { group, ports, signal } = context;
-  if (!(isLoss(error) || isBucketError(error, 'unreadable')) || signal.aborted) return false;
-  if (group.contents.get(content.hash)?.state !== 'stored') return true;
-  group.contents.update(content, { state: 'away', isClaimDue: 1, isReviewDue: 1, dueAtMs: 0 });
-  ports.log.warn({ group: group.progress.identity?.groupId, hash: content.hash }, 'a content in the bucket is damaged');
-  context.onAway();
-  return true;
 }

@@ -1,57 +1,12 @@
-// Compares the index with the bucket: by a listing, and by reading contents back. Absence from a listing only leads to
-// a request for that content.
+// Reads contents back from the bucket, which finds what a listing cannot.
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
-import { type Content, PAGE_ROWS } from '../index/contents.ts';
-import type { ListedContent } from '../objects/bucket.ts';
+import type { Content } from '../index/contents.ts';
+import { BOTH_FORMATS } from '../objects/format.ts';
+import { markAwayIfLoss, markStored } from './marks.ts';
 import type { DirectoryContext } from './ports.ts';
-import { markAwayIfLoss, REQUESTS_AT_ONCE } from './review.ts';
-import { markStored } from './uploads.ts';
 
-/** Each has an object in memory. */
+/** Each has an object, or a few parts, in memory. */
 const READS_AT_ONCE = 4;
-
-/**
- * Lists a directory. The first listing builds its index, and must not run beside a deletion.
- * @param onPage is awaited after each full page has reached the index.
- * @throws MtError
- */
-export async function listDirectory(context: DirectoryContext, onPage?: () => Promise<void>): Promise<void> {
-  const { index, group, objects, signal, ports } = context;
-  const { contents } = group;
-  const listing = group.progress.listingCount + 1;
-  const note = (listed: ListedContent): void => {
-    const { state = 'wanted', standing } = contents.get(listed.hash) ?? {};
-    if (listing === 1 && listed.isComplete && (state === 'wanted' || state === 'unsure')) {
-      if (!standing) contents.put(listed, { isReviewDue: 1 });
-      return markStored(context, listed, listing);
-    }
-    // A later listing may be older than a deletion, so the bucket is asked before anything is claimed.
-    if (state === 'wanted' && (listed.isComplete || listing === 1 || !standing))
-      contents.put(listed, { state: 'unsure', hasObjects: 1, dueAtMs: 0, isReviewDue: 1 });
-    if (listed.isComplete) contents.update(listed, { listing });
-  };
-
-  const page: ListedContent[] = [];
-  const flush = (): void => index.transaction(() => page.splice(0).forEach(note));
-  let isEmpty = true;
-  for await (const listed of objects.list(signal)) {
-    isEmpty = false;
-    if (page.push(listed) < PAGE_ROWS) continue;
-    flush();
-    await onPage?.();
-  }
-  flush();
-  if (listing === 1 && !isEmpty) contents.doubtWanted();
-
-  for (const rows of listing === 1 ? [] : contents.pages('all')) {
-    const absent = rows.filter((content) => content.state === 'stored' && content.listing < listing);
-    await forEachConcurrently(absent, REQUESTS_AT_ONCE, (content) =>
-      objects.confirm(content, signal).catch((error: unknown) => rethrowUnlessLoss(context, content, error)),
-    );
-    await ports.clock.pause();
-  }
-  group.save({ listingCount: listing });
-}
 
 /** Reads contents back. One that does not decrypt is marked away, and an away one that does counts again. */
 export async function readBack(
@@ -59,12 +14,16 @@ export async function readBack(
   all: readonly Content[],
   onRead: (content: Content) => void = () => {},
 ): Promise<void> {
-  const { group, objects, signal } = context;
+  const { group, objects, owner, signal, readParts } = context;
   await forEachConcurrently(all, READS_AT_ONCE, async (content) => {
     try {
-      await objects.readBack(content, signal);
+      // An away content may be whole in its other format, and no earlier reading of its parts counts.
+      const placement = await (content.state === 'away'
+        ? objects.readBack({ ...content, format: content.formats === BOTH_FORMATS ? null : content.format }, signal)
+        : objects.readBack(content, signal, readParts));
       const now = group.contents.get(content.hash);
-      if (content.state === 'away' && now?.state === 'away' && now.id === content.id) markStored(context, content);
+      const isBack = content.state === 'away' && now?.state === 'away' && now.id === content.id;
+      if (isBack && !owner.mayBeDeletedByOther(content)) markStored(context, content, placement);
     } catch (error) {
       rethrowUnlessLoss(context, content, error);
     }
@@ -100,7 +59,8 @@ export async function readSample(
   }
 }
 
-function rethrowUnlessLoss(context: DirectoryContext, content: Content, error: unknown): void {
+/** Marks a content away after a loss. Any other error ends the scrub, unless it tolerates that. */
+export function rethrowUnlessLoss(context: DirectoryContext, content: Content, error: unknown): void {
   if (markAwayIfLoss(context, content, error)) return;
   if (!context.tolerates?.(error)) throw error;
   const fields = { group: context.group.progress.identity?.groupId, hash: content.hash, err: error };

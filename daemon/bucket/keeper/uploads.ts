@@ -2,18 +2,22 @@
 // request, so that a kill leaves no object that the index does not know, and `stored` only after the last response.
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { type Content, type ContentChange, NEVER } from '../index/contents.ts';
-import type { Upload } from '../objects/bucket.ts';
 import type { StoredContent } from '../objects/format.ts';
-import { isBucketError, isLoss } from '../objects/storage.ts';
+import { isBucketError } from '../objects/storage.ts';
 import { problemOf } from './health.ts';
-import type { DirectoryContext, Fetch, Fetched, GroupContext } from './ports.ts';
+import type { Fetch, Fetched, GroupContext } from './ports.ts';
+import { probe } from './probe.ts';
 import { REQUESTS_AT_ONCE } from './review.ts';
+import { writeContent } from './writer.ts';
 
 /** The attempts that run or wait in the fetch service. Small files have enough for its four batches. */
 const RUNNING_MAX = { small: 2_000, large: 64 };
+/** How many of a path's latest versions in the index are considered as a basis. */
+const BASES_MAX = 8;
 const RETRY = { minMs: 1_000, maxMs: HOUR_MS };
 
 interface Attempt {
@@ -44,7 +48,9 @@ export class Uploads {
 
   /** Starts what is due, and fetches only if `mayFetch`. @returns the time at which more is due. */
   start(mayFetch: boolean): number {
-    const { group, ports, health } = this.#context;
+    const { group, owner, ports, health } = this.#context;
+    // The reading shows what a former owner was deleting, and brings the next round.
+    if (!owner.hasReading) return NEVER;
     const states = mayFetch
       ? (['unsure', 'away', 'wanted'] as const)
       : health.fails('get')
@@ -78,32 +84,20 @@ export class Uploads {
     await Promise.all(running.map(([, { ended }]) => ended.promise));
   }
 
-  /** Uploads a content whose row is `unsure` or `away`. @throws MtError */
-  async #put(content: StoredContent, upload: Upload, signal: AbortSignal): Promise<void> {
-    const { group, objects, owner } = this.#context;
-    const read: Upload['read'] = async (into, position) => {
-      await upload.read(into, position);
-      // A large upload outlasts the lease.
-      await owner.require();
-    };
-    await owner.require();
-    signal.throwIfAborted();
-    const isRepair = group.contents.get(content.hash)?.state === 'away';
-    await objects.put(content, { ...upload, read, isRepair }, signal);
-    // A policy that refuses to send an object also refuses its replacement.
-    if (isRepair) await objects.confirm(content, signal);
-    markStored(this.#context, content);
-  }
-
   /** Starts attempts for contents of one state. */
   #begin(due: readonly Content[], sizeClass: Attempt['sizeClass']): void {
-    const { index, group, ports } = this.#context;
+    const { index, group, owner, ports } = this.#context;
     const isProbe = due[0]!.state === 'unsure';
-    const started = due.filter(
+    // The end of the wait after a takeover makes these due again.
+    const { postponed = [], allowed = [] } = Object.groupBy(due, (content) =>
+      owner.mayBeDeletedByOther(content) ? 'postponed' : 'allowed',
+    );
+    const started = allowed.filter(
       (content) => (isProbe ? content.intent === null : isWanted(content)) && !this.#running.has(content.hash),
     );
     index.durably(() => {
       for (const content of due) group.contents.update(content, { dueAtMs: ports.clock.monotonicMs() + RETRY.maxMs });
+      for (const content of postponed) group.contents.update(content, { failure: 'bucket' });
       for (const content of started) {
         const state = content.state === 'away' ? 'away' : 'unsure';
         group.contents.update(content, { state, hasObjects: 1, dueAtMs: NEVER });
@@ -120,26 +114,32 @@ export class Uploads {
       );
   }
 
-  /** Asks the bucket whether it has all of a content. */
   async #probe(content: Content): Promise<void> {
     try {
-      await this.#context.objects.confirm(content, this.#running.get(content.hash)!.abort.signal);
-      markStored(this.#context, content);
+      await probe(this.#context, content, this.#running.get(content.hash)!.abort.signal);
       this.#end(content, null);
     } catch (error) {
-      const missing = { state: 'wanted', isClaimDue: 1, isReviewDue: 1, dueAtMs: 0 } as const;
-      if (!isBucketError(error, 'unreadable'))
-        return this.#end(content, isLoss(error) ? missing : this.#failure(content, error));
-      this.#end(content, { ...missing, state: 'away' });
-      this.#context.onAway();
+      this.#end(content, this.#failure(content, error));
     }
+  }
+
+  /** Returns the hashes of the other versions of a content's file, the nearest first. */
+  async #findVersions({ hash, path }: Content): Promise<string[]> {
+    const { group, trackers } = this.#context;
+    // The index has one path for each content, and misses a version that another path has too.
+    const pages = await Array.fromAsync(trackers.listVersions([fileNameOfPath(path!)])).catch(() => []);
+    const versions = pages.flat().sort((a, b) => a.version - b.version);
+    const own = versions.findLast((version) => version.hash === hash)?.version ?? versions.at(-1)?.version ?? 0;
+    const listed = versions.sort((a, b) => Math.abs(a.version - own) - Math.abs(b.version - own));
+    const retired = group.contents.at(path!, 'retired', BASES_MAX);
+    return [...listed, ...retired].map((version) => version.hash).filter((other) => other !== hash);
   }
 
   #fetchOf(content: Content, sizeClass: Attempt['sizeClass']): Fetch {
     const { group, identity, ports } = this.#context;
     const { signal } = this.#running.get(content.hash)!.abort;
     const path = content.path!;
-    const earlier = sizeClass === 'large' && !content.isBundle ? group.contents.at(path, 'retired', 8) : [];
+    const earlier = sizeClass === 'large' && !content.isBundle ? group.contents.at(path, 'retired', BASES_MAX) : [];
     let hasBegun = false;
     return {
       content,
@@ -150,16 +150,21 @@ export class Uploads {
         const versionAtMs = Math.floor(content.versionAtMs ?? ports.clock.wallMs());
         const attributes = attributesOf(content) ??
           fetched.attributes ?? { modifiedAtMs: versionAtMs, isExecutable: false };
-        return this.#put(
+        return writeContent(this.#context, {
           content,
-          { trailer: { manifest, group: identity, path, attributes, versionAtMs }, read },
+          trailer: { manifest, group: identity, path, attributes, versionAtMs },
+          read,
+          isRepair: group.contents.get(content.hash)?.state === 'away',
+          findVersions: () => this.#findVersions(content),
           signal,
-        );
+        });
       },
       end: (error) => {
         // No release is sent during an attempt, so one that was due is due again.
         const claim = content.isClaimDue ? ({ isClaimDue: 1 } as const) : {};
-        const before = hasBegun ? {} : { state: content.state, hasObjects: content.hasObjects, ...claim };
+        // A listing may have shown an object of it meanwhile.
+        const hasObjects = group.contents.get(content.hash)?.formats ? 1 : content.hasObjects;
+        const before = hasBegun ? {} : { state: content.state, hasObjects, ...claim };
         this.#end(content, error === undefined ? null : { ...before, ...this.#failure(content, error) });
       },
     };
@@ -192,16 +197,6 @@ export class Uploads {
 
 function isWanted({ intent, standing, path }: Content): boolean {
   return intent === null && path !== null && (standing === 'current' || standing === 'retired');
-}
-
-/** Records that the bucket has acknowledged or shown all of a content. */
-export function markStored(
-  { group }: DirectoryContext,
-  content: StoredContent,
-  listing = group.progress.listingCount + 1,
-): void {
-  const cleared = { failure: null, failureCount: 0, dueAtMs: 0, isLost: 0 } as const;
-  group.contents.update(content, { ...cleared, state: 'stored', hasObjects: 1, isClaimDue: 1, listing });
 }
 
 /** Returns the attributes that the trackers gave, which are more recent than the trailer's. */

@@ -1,4 +1,5 @@
-// Format 1 of a bucket: keys, names, sizes and sealing, without any request. docs/reference/formats.md specifies it.
+// A bucket's keys, names and sealing, and the layout of format 1, without any request. part-format.ts adds format 2.
+// docs/reference/formats.md specifies both.
 //
 //   owner               sealed JSON: the format, the owning store, and its token
 //   GROUP/xx/NAME.N     8 MiB of a content. NAME is its hash and size under AES key wrap, so a listing is an index
@@ -16,18 +17,29 @@ import { hexOf } from '../../base/system/hex.ts';
 import { FILE_SIZE_MAX } from '../../pieces/geometry.ts';
 import { BucketError } from './storage.ts';
 
-export const FORMAT = 1;
+/** The latest format, which `owner` names. A bucket has contents of both. */
+const FORMAT = 2;
+/** The formats of a content. Each is also its bit in a set of formats. */
+export const SEGMENTED = 1;
+export const HEADED = 2;
+export type Format = typeof SEGMENTED | typeof HEADED;
+export const BOTH_FORMATS = SEGMENTED | HEADED;
+/** What a head's key has in place of an object's number. */
+export const HEAD = 'h';
+/** Begins the label of every derived key. It stays the same in later formats, or no existing object would open. */
+const KEY_LABEL = 'mini-torrent bucket 1';
 /** The bytes of a content in each of its objects but the last. */
 export const OBJECT_SIZE = 8 * 2 ** 20;
 /** The unit of encryption, and so of a ranged read. */
 export const SEGMENT_SIZE = 64 * 1024;
 const NONCE_SIZE = 12;
 const TAG_SIZE = 16;
-/** The segment number of a trailer, of `owner`, and of an object of the log. */
+export const SEAL_SIZE = NONCE_SIZE + TAG_SIZE;
+/** The segment number of a trailer, of `owner`, and of an object that is sealed whole. */
 const TRAILER = -1;
 /** RFC 3394 §2.2.3.1. */
 const WRAP_IV = Buffer.alloc(8, 0xa6);
-const OBJECT_KEY = /^[0-9a-f]{32}\/([0-9a-f]{2})\/(\1[0-9a-f]{94})\.(0|[1-9]\d{0,6})$/;
+const OBJECT_KEY = /^[0-9a-f]{32}\/([0-9a-f]{2})\/(\1[0-9a-f]{94})\.(h|0|[1-9]\d{0,6})$/;
 
 export interface StoredContent {
   /** Manifest hash, in hex. */
@@ -56,6 +68,8 @@ export interface Owner {
   /** The fingerprint of the store that may write to the bucket. */
   readonly fingerprint: string;
   readonly token: string;
+  /** The prefixes of the hashes of the contents for which a DELETE may be on its way; absent if there is none. */
+  readonly deleting?: readonly string[] | undefined;
 }
 
 const integer = v.pipe(v.number(), v.safeInteger());
@@ -68,7 +82,7 @@ const trailerSchema = v.object({
   version_at: integer,
 });
 const formatSchema = v.object({ format: integer });
-const ownerSchema = v.object({ fingerprint: v.string(), token: v.string() });
+const ownerSchema = v.object({ fingerprint: v.string(), token: v.string(), deleting: v.optional(v.array(v.string())) });
 
 export function lastObjectOf({ size }: StoredContent): number {
   return Math.max(0, Math.ceil(size / OBJECT_SIZE) - 1);
@@ -76,12 +90,17 @@ export function lastObjectOf({ size }: StoredContent): number {
 
 /** Returns the size of this many bytes of a content once they are sealed. */
 export function sealedSize(size: number): number {
-  return size + Math.ceil(size / SEGMENT_SIZE) * (NONCE_SIZE + TAG_SIZE);
+  return size + Math.ceil(size / SEGMENT_SIZE) * SEAL_SIZE;
 }
 
 /** Returns the offset of the trailer in the last object. */
 export function trailerOffsetOf(content: StoredContent): number {
   return sealedSize(content.size - lastObjectOf(content) * OBJECT_SIZE);
+}
+
+/** Returns the bytes of all objects of a content in format 1. */
+export function segmentedSizeOf({ size }: StoredContent, trailer: Trailer): number {
+  return sealedSize(size) + encodeTrailer(trailer).length + SEAL_SIZE;
 }
 
 export function hasRightSize(content: StoredContent, object: number, size: number): boolean {
@@ -109,26 +128,37 @@ export class ObjectNames {
     this.#key = deriveKey(storeKey, 'names', directory);
   }
 
-  /** Returns what the keys of a content's objects have before their number. */
-  prefixOf({ hash, size }: StoredContent): string {
+  /** Returns `NAME`. */
+  nameOf({ hash, size }: StoredContent): string {
     const plain = Buffer.from(hash + size.toString(16).padStart(16, '0'), 'hex');
-    const name = createCipheriv('id-aes256-wrap', this.#key, WRAP_IV).update(plain).toString('hex');
-    return `${this.#directory}/${name.slice(0, 2)}/${name}.`;
+    return createCipheriv('id-aes256-wrap', this.#key, WRAP_IV).update(plain).toString('hex');
   }
 
-  /** Returns null for a key that this store did not make. */
-  parse(key: string): { content: StoredContent; object: number } | null {
-    const [, , name, object] = OBJECT_KEY.exec(key) ?? [];
-    if (name === undefined) return null;
+  /** Returns null for a name that this store did not make. */
+  contentOf(name: string): StoredContent | null {
     const plain = orNull(() => createDecipheriv('id-aes256-wrap', this.#key, WRAP_IV).update(name, 'hex'));
     if (plain?.length !== 40) return null;
     const content = { hash: plain.toString('hex', 0, 32), size: Number(plain.readBigUInt64BE(32)) };
-    if (content.size > FILE_SIZE_MAX || Number(object) > lastObjectOf(content)) return null;
-    return { content, object: Number(object) };
+    return content.size > FILE_SIZE_MAX ? null : content;
+  }
+
+  /** Returns what the keys of a content's objects have before their number, and its head's before `HEAD`. */
+  prefixOf(content: StoredContent): string {
+    const name = this.nameOf(content);
+    return `${this.#directory}/${name.slice(0, 2)}/${name}.`;
+  }
+
+  /** Returns null for a key that this store did not make for a content's object or head. */
+  parse(key: string): { content: StoredContent; object: number | typeof HEAD } | null {
+    const [, , name, object] = OBJECT_KEY.exec(key) ?? [];
+    const content = name === undefined ? null : this.contentOf(name);
+    if (content === null) return null;
+    if (object === HEAD) return { content, object };
+    return Number(object) > lastObjectOf(content) ? null : { content, object: Number(object) };
   }
 }
 
-/** Seals and opens the parts of one content. What does not open throws a BucketError of the kind `damaged`. */
+/** Seals and opens the segments of one content. What does not open throws a BucketError of the kind `damaged`. */
 export class ContentCipher {
   readonly #hash: string;
   readonly #key: Buffer;
@@ -175,7 +205,7 @@ export function damaged(): BucketError {
   return new BucketError('damaged', 'An object in the bucket is damaged');
 }
 
-function encodeTrailer({ manifest, group, path, attributes, versionAtMs }: Trailer): Buffer {
+export function encodeTrailer({ manifest, group, path, attributes, versionAtMs }: Trailer): Buffer {
   // Validated here too, because a trailer that cannot be read would make the content count as damaged.
   const fields = v.parse(trailerSchema, {
     group: group.groupId,
@@ -202,8 +232,8 @@ export function decodeTrailer(plain: Buffer): Trailer | null {
 }
 
 /** Later formats must seal `owner` in this way too, so that this release can tell them from a wrong key. */
-export function sealOwner(storeKey: Uint8Array, { fingerprint, token }: Owner, format = FORMAT): Buffer {
-  const plain = Buffer.from(JSON.stringify({ format, fingerprint, token }));
+export function sealOwner(storeKey: Uint8Array, { fingerprint, token, deleting }: Owner, format = FORMAT): Buffer {
+  const plain = Buffer.from(JSON.stringify({ format, fingerprint, token, deleting }));
   return Buffer.concat(seal(deriveKey(storeKey, 'owner'), TRAILER, plain));
 }
 
@@ -216,7 +246,7 @@ export function openOwner(storeKey: Uint8Array, sealed: Buffer): Owner {
   }
   const format = parseJson(formatSchema, plain)?.format ?? FORMAT;
   if (format > FORMAT) {
-    const message = `The store in the bucket has format ${format}, and this release reads format ${FORMAT}`;
+    const message = `The store in the bucket has format ${format}, and this release reads up to format ${FORMAT}`;
     throw new BucketError('later_format', message, { advice: 'Upgrade mini-torrent.' });
   }
   const owner = parseJson(ownerSchema, plain);
@@ -230,12 +260,12 @@ export function timelineOf(storeKey: Uint8Array, clusterId: string): string {
 }
 
 /** @param key the object's key, so that the object opens under no other. */
-export function sealLogObject(storeKey: Uint8Array, key: string, plain: Uint8Array): Buffer {
+export function sealWhole(storeKey: Uint8Array, key: string, plain: Uint8Array): Buffer {
   return Buffer.concat(seal(deriveKey(storeKey, key), TRAILER, plain));
 }
 
 /** Returns null for a damaged object. */
-export function openLogObject(storeKey: Uint8Array, key: string, sealed: Buffer): Buffer | null {
+export function openWhole(storeKey: Uint8Array, key: string, sealed: Buffer): Buffer | null {
   return open(deriveKey(storeKey, key), TRAILER, sealed);
 }
 
@@ -243,8 +273,8 @@ function parseJson<Schema extends v.GenericSchema>(schema: Schema, bytes: Buffer
   return orNull(() => v.parse(schema, JSON.parse(bytes.toString())));
 }
 
-function deriveKey(storeKey: Uint8Array, ...labels: string[]): Buffer {
-  return Buffer.from(hkdfSync('sha256', storeKey, '', `mini-torrent bucket ${FORMAT} ${labels.join(' ')}`, 32));
+export function deriveKey(storeKey: Uint8Array, ...labels: string[]): Buffer {
+  return Buffer.from(hkdfSync('sha256', storeKey, '', `${KEY_LABEL} ${labels.join(' ')}`, 32));
 }
 
 function associatedDataOf(segment: number): Buffer {

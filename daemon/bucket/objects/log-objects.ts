@@ -1,6 +1,6 @@
 // One timeline of the trackers' log in a bucket. It keeps no state, and does not look inside a segment.
 import type { ArchivePlace, ListedSegment } from '../../../codec/archive/ports.ts';
-import { openLogObject, sealLogObject } from './format.ts';
+import { openWhole, sealWhole } from './format.ts';
 import { nullOnKinds, type ObjectStorage } from './storage.ts';
 
 export const LOG_PREFIX = 'log/';
@@ -29,14 +29,14 @@ export class LogObjects implements ArchivePlace {
     const key = this.#prefix + name;
     const read = async (): Promise<Buffer | null> => {
       const sealed = await this.#storage.get(key, 0, undefined, signal).catch(nullOnKinds('missing'));
-      return sealed && openLogObject(this.#storeKey, key, sealed);
+      return sealed && openWhole(this.#storeKey, key, sealed);
     };
     return (await read()) ?? (await read());
   }
 
   put(name: string, segment: Uint8Array, signal?: AbortSignal): Promise<void> {
     const key = this.#prefix + name;
-    return this.#storage.put(key, sealLogObject(this.#storeKey, key, segment), signal);
+    return this.#storage.put(key, sealWhole(this.#storeKey, key, segment), signal);
   }
 
   delete(name: string, signal?: AbortSignal): Promise<void> {

@@ -60,6 +60,7 @@ interface S3Request<T> {
   readonly body?: Buffer;
   /** Waits longer for the response. */
   readonly isPatient?: boolean;
+  readonly onUnanswered?: (() => void) | undefined;
   /** Returns null unless the response is the expected one. */
   read(response: S3Response): T | null;
 }
@@ -103,7 +104,7 @@ export class S3Client implements ObjectStorage {
     return this.#receivedBytes;
   }
 
-  async put(key: string, body: Buffer, signal?: AbortSignal): Promise<void> {
+  async put(key: string, body: Buffer, signal?: AbortSignal, onUnanswered?: () => void): Promise<void> {
     const headers = {
       'Content-Length': body.length,
       'Content-MD5': hash('md5', body, 'base64'),
@@ -112,7 +113,7 @@ export class S3Client implements ObjectStorage {
     const read = (response: S3Response) =>
       (response.status === 200 && isAboutObject(response) && !isTransient(response)) || null;
     await this.#request(
-      { method: 'PUT', action: 's3:PutObject', path: this.#pathOf(key), headers, body, read },
+      { method: 'PUT', action: 's3:PutObject', path: this.#pathOf(key), headers, body, read, onUnanswered },
       signal,
     );
   }
@@ -223,6 +224,7 @@ export class S3Client implements ObjectStorage {
           isPatient = true;
           continue;
         }
+        if (isBucketError(error) && error.isUnanswered) request.onUnanswered?.();
         // A second DELETE could succeed while the first is still on its way, and the caller must know of the first.
         if (!isBucketError(error) || (request.method === 'DELETE' && error.isUnanswered)) throw error;
         signal?.throwIfAborted();

@@ -12,8 +12,11 @@ export interface ListedObject {
 export interface ObjectStorage {
   /** Returns how many bytes of objects have arrived so far, including those of unfinished reads. */
   receivedBytes?(): number;
-  /** Resolves once the bucket has acknowledged the whole object. */
-  put(key: string, body: Buffer, signal?: AbortSignal): Promise<void>;
+  /**
+   * Resolves once the bucket has acknowledged the whole object.
+   * @param onUnanswered is called for each attempt that may still take effect, even if a later one succeeds.
+   */
+  put(key: string, body: Buffer, signal?: AbortSignal, onUnanswered?: () => void): Promise<void>;
   /** Reads the part of a range that exists, which may be empty. @param end exclusive; absent: the object's end. */
   get(key: string, start?: number, end?: number, signal?: AbortSignal): Promise<Buffer>;
   /**
@@ -81,7 +84,23 @@ export function nullOnKinds(...kinds: BucketErrorKind[]): (error: unknown) => nu
   };
 }
 
-/** Reports whether an error shows that the bucket has lost a part of a content. No other error does. */
+/** Reports whether a failed request may still take effect. */
+export function mayStillArrive(error: unknown): boolean {
+  return !isBucketError(error) || error.isUnanswered;
+}
+
+/** Reports whether an error shows that the bucket has lost an object of a content. No other error does. */
 export function isLoss(error: unknown): boolean {
   return isBucketError(error, 'missing', 'damaged');
+}
+
+/** Reports whether an error shows that the bucket has lost an object, or refuses to send just that one. */
+export function isUnusable(error: unknown): boolean {
+  return isLoss(error) || isBucketError(error, 'unreadable');
+}
+
+/** A `catch` handler that maps an object which is lost or refused to null, and rethrows the rest. */
+export function nullIfUnusable(error: unknown): null {
+  if (isUnusable(error)) return null;
+  throw error;
 }

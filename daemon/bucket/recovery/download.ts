@@ -1,22 +1,26 @@
-// Writes one content of a bucket to the disk: a file, or a bundle as its directory. Each segment is authenticated with
-// its content's hash and its position, so the bytes need no second check.
-import { mkdir, open } from 'node:fs/promises';
+// Writes one content of a bucket to the disk: a file, or a bundle as its directory. Each segment and part is
+// authenticated, with its place in the content, so the bytes need no second check.
+import { mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { treeSizeIn } from '../../../codec/content/manifest.ts';
 import { decodeTree } from '../../../codec/content/tree.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
-import type { GroupObjects } from '../objects/bucket.ts';
-import { damaged, OBJECT_SIZE, type StoredContent, type Trailer } from '../objects/format.ts';
-
-const READS_AHEAD = 3;
+import { damaged, type StoredContent, type Trailer } from '../objects/format.ts';
+import { type GroupObjects, inAnyFormat, type OpenContent } from '../objects/group-objects.ts';
 
 /** @param target must not exist. @throws BucketError, NodeJS.ErrnoException */
-export async function download(objects: GroupObjects, content: StoredContent, target: string): Promise<Trailer> {
-  const whole = content.size <= OBJECT_SIZE ? await objects.readWhole(content) : null;
-  const trailer = whole?.trailer ?? (await objects.trailer(content));
-  const take = whole ? readerOf([whole.bytes].values()) : readerOf(objectsOf(objects, content));
+export function download(objects: GroupObjects, content: StoredContent, target: string): Promise<Trailer> {
+  return inAnyFormat(content, async (format) => {
+    const opened = await objects.open(content, format);
+    // An attempt in the other format may have written a part of it.
+    await rm(target, { recursive: true, force: true });
+    return await write(content, opened, target);
+  });
+}
 
+async function write(content: StoredContent, { trailer, chunks }: OpenContent, target: string): Promise<Trailer> {
+  const take = readerOf(Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]());
   const writeFile = async (path: string, size: number, isExecutable: boolean): Promise<void> => {
     await using file = await open(path, 'wx', isExecutable ? 0o777 : 0o666);
     for await (const bytes of take(size)) await file.writeFile(bytes);
@@ -35,16 +39,6 @@ export async function download(objects: GroupObjects, content: StoredContent, ta
     else await writeFile(join(target, path), size, kind === 'executable');
   }
   return trailer;
-}
-
-async function* objectsOf(objects: GroupObjects, content: StoredContent): AsyncGenerator<Buffer> {
-  const reads: Promise<Buffer>[] = [];
-  for (let start = 0; start < content.size; start += OBJECT_SIZE) {
-    const read = objects.read(content, start, Math.min(content.size, start + OBJECT_SIZE));
-    read.catch(() => {});
-    if (reads.push(read) > READS_AHEAD) yield await reads.shift()!;
-  }
-  for (const read of reads) yield await read;
 }
 
 /** Returns a function that yields the next `size` bytes of a sequence of buffers. */

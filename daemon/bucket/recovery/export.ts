@@ -25,7 +25,8 @@ import { EXPORT_STATE, tagStoredDirectory } from '../../../codec/system/files/to
 import { syncRecursively } from '../../../codec/system/process/syncfs.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import type { Bucket } from '../objects/bucket.ts';
-import { OBJECT_SIZE, type StoredContent } from '../objects/format.ts';
+import { HEADED, OBJECT_SIZE, type StoredContent } from '../objects/format.ts';
+import { isFamily } from '../objects/group-objects.ts';
 import { isLoss } from '../objects/storage.ts';
 import { download } from './download.ts';
 import {
@@ -160,7 +161,11 @@ class Export {
     for (const objects of await this.#bucket.listGroups()) {
       const source = objects.directory;
       const unlisted: StoredContent[] = [];
-      for await (const { hash, size, isComplete } of objects.list()) {
+      for await (const listed of objects.list()) {
+        if (isFamily(listed)) continue;
+        const { hash, size, formats, completeFormats } = listed;
+        // A head is written last, so one that lacks a part counts as missing.
+        const isComplete = completeFormats !== 0 || (formats & HEADED) !== 0;
         const isListed = this.#ledger.wantsContent(source, hash) && !this.#revived.has(`${source} ${hash}`);
         if (isComplete && !isListed) unlisted.push({ hash, size });
       }

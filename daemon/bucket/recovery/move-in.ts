@@ -15,9 +15,12 @@ import { taggedDirectories } from '../../folder/top-folder/directories.ts';
 import type { TopFolder } from '../../folder/top-folder/top-folder.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { LocalCopies } from '../../storage/local-content/copies.ts';
-import type { Bucket, GroupObjects } from '../objects/bucket.ts';
-import { type GroupIdentity, OBJECT_SIZE, type Trailer } from '../objects/format.ts';
-import { isBucketError } from '../objects/storage.ts';
+import type { DirectoryContext } from '../keeper/ports.ts';
+import { writeContent } from '../keeper/writer.ts';
+import { type GroupIdentity, HEADED, OBJECT_SIZE, type StoredContent, type Trailer } from '../objects/format.ts';
+import { isFamily } from '../objects/group-objects.ts';
+import { REQUESTS_AT_ONCE } from '../objects/requests.ts';
+import { isBucketError, nullIfUnusable } from '../objects/storage.ts';
 
 /** An upload has up to 40 MiB in memory, and one of a small file only that file. */
 const AT_ONCE = { small: 32, large: 2 };
@@ -31,10 +34,8 @@ export interface MoveJob {
   readonly client: TrackerClient;
   readonly folders: Folders;
   readonly top: TopFolder;
-  readonly bucket: Bucket;
+  contextOf(identity: GroupIdentity): DirectoryContext;
   readonly formerDirectory: string | null;
-  /** @throws MtError unless this store may upload. */
-  requireOwner(): Promise<void> | void;
   /** @param problem why the move cannot continue; null while it can. */
   onProgress(pending: number, problem: string | null): void;
   readonly signal: AbortSignal;
@@ -64,7 +65,9 @@ export async function moveIntoBucket(job: MoveJob): Promise<void> {
 
 interface GroupProgress {
   readonly identity: GroupIdentity;
-  readonly objects: GroupObjects;
+  readonly context: DirectoryContext;
+  /** By path: the hashes of the large versions whose upload has begun, the latest first. */
+  readonly versions: Map<string, string[]>;
   readonly stored: Set<string>;
   /** The contents whose bytes in the directory do not match their hash. Their claims are released. */
   readonly corrupt: Set<string>;
@@ -155,6 +158,9 @@ class Move {
       const page = due.slice(from, from + PAGE_CONTENTS);
       const { small = [], large = [] } = Object.groupBy(page, (hash) => (isSmall(hash) ? 'small' : 'large'));
       await forEachConcurrently(small, AT_ONCE.small, (hash) => this.#upload(folder, group, hash));
+      // In the order of their times, each version shares most with the one that was uploaded before it.
+      const times = new Map(large.map((hash) => [hash, trailerOf(folder, group.identity, hash)?.versionAtMs ?? 0]));
+      large.sort((a, b) => times.get(a)! - times.get(b)!);
       await forEachConcurrently(large, AT_ONCE.large, (hash) => this.#upload(folder, group, hash));
     }
 
@@ -170,25 +176,31 @@ class Move {
     const leftover = { group_id: record.groupId, own: true, former: true };
     await this.#job.client.command('report_leftover', leftover).catch(nullOn('NO_SUCH_GROUP'));
     const identity = { groupId: record.groupId, createdAtMs };
-    const objects = this.#job.bucket.group(identity);
-    const stored = new Set<string>();
-    for await (const { hash, isComplete } of objects.list(this.#job.signal)) if (isComplete) stored.add(hash);
-    const group = { identity, objects, stored, corrupt: new Set<string>() };
+    const context = this.#job.contextOf(identity);
+    const stored = await listStored(context, this.#job.signal);
+    const group = { identity, context, stored, versions: new Map(), corrupt: new Set<string>() };
     this.#groups.set(record.id, group);
     return group;
   }
 
   /** Uploads a content from its first intact copy. A copy that has changed is reported to its folder. */
   async #upload(folder: Folder, group: GroupProgress, hash: string): Promise<void> {
-    await this.#job.requireOwner();
+    await group.context.owner.require();
     const key = { groupId: group.identity.groupId, manifestHash: Buffer.from(hash, 'hex') };
     for await (const opened of this.#copies.open(key, 'own')) {
       await using file = opened.file;
       try {
         const trailer = trailerOf(folder, group.identity, hash);
         if (trailer === null) return;
-        const upload = { trailer, read: (into: Buffer, position: number) => file.read(into, position) };
-        await group.objects.put({ hash, size: decodeManifest(trailer.manifest).size }, upload, this.#job.signal);
+        const content = { hash, size: decodeManifest(trailer.manifest).size };
+        const versions = this.#beginVersion(group, content, trailer.path);
+        await writeContent(group.context, {
+          content,
+          trailer,
+          read: (into, position) => file.read(into, position),
+          findVersions: async () => versions.filter((other) => other !== hash),
+          signal: this.#job.signal,
+        });
         group.stored.add(hash);
         group.corrupt.delete(hash);
         this.#report(Math.max(0, this.pending - 1));
@@ -199,6 +211,15 @@ class Move {
         group.corrupt.add(hash);
       }
     }
+  }
+
+  /** Gives a content that may get parts its row in the index. @returns the list of its path's versions. */
+  #beginVersion({ context, versions }: GroupProgress, content: StoredContent, path: string): readonly string[] {
+    if (!context.objects.isParted(content)) return [];
+    context.group.contents.put(content, { state: 'unsure', hasObjects: 1, isReviewDue: 1 });
+    const ofPath = versions.getOrInsert(path, []);
+    ofPath.unshift(content.hash);
+    return ofPath;
   }
 
   /** Ends each folder at the trackers, which would otherwise wait for it, and then deletes its record. */
@@ -240,6 +261,21 @@ class Move {
       if (corrupt.length === 0) return;
     }
   }
+}
+
+/** Returns the hashes of the contents that the bucket has whole. A head with parts counts only after a proof. */
+async function listStored({ objects }: DirectoryContext, signal: AbortSignal): Promise<Set<string>> {
+  const stored = new Set<string>();
+  const heads: StoredContent[] = [];
+  for await (const listed of objects.list(signal)) {
+    if (isFamily(listed)) continue;
+    if (listed.completeFormats !== 0) stored.add(listed.hash);
+    else if (listed.formats & HEADED) heads.push(listed);
+  }
+  await forEachConcurrently(heads, REQUESTS_AT_ONCE, async (content) => {
+    if (await objects.confirm(content, signal).catch(nullIfUnusable)) stored.add(content.hash);
+  });
+  return stored;
 }
 
 function isUnmovedStore(directory: string): boolean {

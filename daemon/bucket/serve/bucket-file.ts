@@ -7,16 +7,22 @@ import type { RemoteFile } from '../../storage/local-content/holder.ts';
 import { isLoss } from '../objects/storage.ts';
 import type { Block, BlockSource, ReadCache } from './read-cache.ts';
 
-/** The size of a request. */
+/** The unit of reading ahead, and the size of a request in format 1. */
 export const READ_SIZE = 2 ** 20;
-const AHEAD_BLOCKS_MAX = 16;
+const AHEAD_UNITS_MAX = 16;
 /** No more is read ahead than was used in this time, so that a slow receiver holds little memory. */
 const AHEAD_MS = 1_000;
+
+/** A block, with its position in the content. */
+export interface PlacedBlock extends BlockSource {
+  readonly start: number;
+}
 
 export interface BucketFileParts {
   readonly content: PieceFileContent;
   readonly cache: ReadCache;
-  blockAt(index: number): BlockSource;
+  /** Yields the blocks that a range touches, in order. @param end exclusive. */
+  blocksIn(start: number, end: number): Iterable<PlacedBlock>;
   receivedBytes(): number;
   attributes(): FileAttributes | null;
 }
@@ -24,8 +30,8 @@ export interface BucketFileParts {
 export class BucketFile implements RemoteFile {
   readonly content: PieceFileContent;
   readonly #parts: BucketFileParts;
-  /** For each recently used block: how many consecutive blocks led to it, and when it was first used. */
-  readonly #recent = new LRUCache<number, { streak: number; atMs: number }>({ max: 4 * AHEAD_BLOCKS_MAX });
+  /** For each recently used unit: how many consecutive units led to it, and when it was first used. */
+  readonly #recent = new LRUCache<number, { streak: number; atMs: number }>({ max: 4 * AHEAD_UNITS_MAX });
   #failure: 'loss' | 'outage' | null = null;
   #hasReadSinceCheck = false;
   /** The reads that wait for the bucket. */
@@ -49,17 +55,18 @@ export class BucketFile implements RemoteFile {
 
   readQuickly(into: Uint8Array, at: number, size: number, position: number): Promise<void> | null {
     this.#hasReadSinceCheck = true;
-    const { cache, blockAt } = this.#parts;
+    const { cache, blocksIn } = this.#parts;
     const copies: Promise<void>[] = [];
-    for (let index = Math.floor(position / READ_SIZE); index * READ_SIZE < position + size; index++) {
-      const offset = index * READ_SIZE - position;
+    for (const source of blocksIn(position, position + size)) {
+      const offset = source.start - position;
       const copy = ({ bytes }: Block): void =>
         void bytes.copy(into, at + Math.max(0, offset), Math.max(0, -offset), Math.min(bytes.length, size - offset));
-      const block = cache.get(blockAt(index));
+      const block = cache.get(source);
       if (block instanceof Promise) copies.push(block.then(copy));
       else copy(block);
-      this.#readAhead(index);
     }
+    for (let unit = Math.floor(position / READ_SIZE); unit * READ_SIZE < position + size; unit++)
+      this.#readAhead(unit, position + size);
     return copies.length === 0 ? null : this.#finish(copies);
   }
 
@@ -92,17 +99,20 @@ export class BucketFile implements RemoteFile {
     throw failed.reason;
   }
 
-  #readAhead(index: number): void {
+  /** Requests the rest of a unit from a position on, and the units that its streak justifies. */
+  #readAhead(index: number, position: number): void {
     if (this.#recent.has(index)) return;
-    const { cache, blockAt } = this.#parts;
+    const { cache, blocksIn } = this.#parts;
     const atMs = performance.now();
     const streak = (this.#recent.peek(index - 1)?.streak ?? -1) + 1;
     this.#recent.set(index, { streak, atMs });
 
     const usedCount = [...this.#recent.values()].filter((used) => atMs - used.atMs < AHEAD_MS).length;
-    const count = Math.min(AHEAD_BLOCKS_MAX, 2 * streak, 2 * usedCount);
-    const last = Math.min(index + count, Math.ceil(this.content.manifest.size / READ_SIZE) - 1);
-    for (let next = index + 1; next <= last; next++)
-      if (!this.#recent.has(next) && !cache.readAhead(blockAt(next))) return;
+    const count = Math.min(AHEAD_UNITS_MAX, 2 * streak, 2 * usedCount);
+    for (let next = index; next <= index + count; next++) {
+      if (next > index && this.#recent.has(next)) continue;
+      for (const block of blocksIn(Math.max(position, next * READ_SIZE), (next + 1) * READ_SIZE))
+        if (!cache.readAhead(block)) return;
+    }
   }
 }

@@ -7,11 +7,12 @@ import type { FileAttributes } from '../../base/system/attributes.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { unavailableNow } from '../../storage/local-content/copies.ts';
 import type { RemoteCopy, RemoteFile, SmallRead } from '../../storage/local-content/holder.ts';
-import type { GroupObjects } from '../objects/bucket.ts';
-import type { StoredContent, Trailer } from '../objects/format.ts';
+import { damaged, HEADED, type Trailer } from '../objects/format.ts';
+import { type GroupObjects, inAnyFormat, type LocatedContent } from '../objects/group-objects.ts';
+import { hasParts, type PartedHead } from '../objects/part-format.ts';
 import { isLoss } from '../objects/storage.ts';
-import { BucketFile, READ_SIZE } from './bucket-file.ts';
-import { type Block, type BlockSource, READ_CACHE_BYTES, ReadCache } from './read-cache.ts';
+import { BucketFile, type BucketFileParts, type PlacedBlock, READ_SIZE } from './bucket-file.ts';
+import { type Block, READ_CACHE_BYTES, ReadCache } from './read-cache.ts';
 
 assert(SMALL_FILE_BYTES_MAX <= READ_SIZE, 'a file of a batch is one block');
 
@@ -31,7 +32,7 @@ export class BucketReads {
   }
 
   /** Sends no request, and is cheap enough for each lookup. */
-  copyOf(objects: GroupObjects, content: StoredContent, ports: CopyPorts): RemoteCopy {
+  copyOf(objects: GroupObjects, content: LocatedContent, ports: CopyPorts): RemoteCopy {
     return new BucketCopy({ objects, content, ports, cache: this.#cache, signal: this.#closing.signal });
   }
 
@@ -43,10 +44,15 @@ export class BucketReads {
 
 interface CopyParts {
   readonly objects: GroupObjects;
-  readonly content: StoredContent;
+  readonly content: LocatedContent;
   readonly ports: CopyPorts;
   readonly cache: ReadCache;
   readonly signal: AbortSignal;
+}
+
+/** How a content is read. Without a trailer, the manifest comes from the trackers. */
+interface Layout extends Pick<BucketFileParts, 'blocksIn'> {
+  readonly trailer: Trailer | undefined;
 }
 
 class BucketCopy implements RemoteCopy {
@@ -60,13 +66,7 @@ class BucketCopy implements RemoteCopy {
 
   async open(fetchManifest: () => Promise<Uint8Array>): Promise<RemoteFile> {
     const { objects, content, cache, ports } = this.#parts;
-    let trailer: Trailer | undefined;
-    try {
-      trailer = await this.#readTrailer();
-    } catch (error) {
-      // The other blocks of a larger content may have survived its trailer.
-      if (!isLoss(error) || this.#isOneBlock) throw unavailableNow();
-    }
+    const { trailer, blocksIn } = await this.#readLayout().catch(() => Promise.reject(unavailableNow()));
     const manifest = trailer?.manifest ?? (await fetchManifest().catch(() => null));
     const hash = manifest && manifestHash(manifest);
     if (!manifest || !hash || hexOf(hash) !== content.hash) throw unavailableNow();
@@ -74,7 +74,7 @@ class BucketCopy implements RemoteCopy {
     return new BucketFile({
       content: { manifest: decodeManifest(manifest), manifestHash: hash },
       cache,
-      blockAt: (index) => this.#blockAt(index),
+      blocksIn,
       receivedBytes: () => objects.receivedBytes,
       attributes: () => ports.attributes() ?? trailer?.attributes ?? null,
     });
@@ -86,34 +86,86 @@ class BucketCopy implements RemoteCopy {
       trailer && treeSizeIn(trailer.manifest) === null
         ? { bytes, attributes: this.#parts.ports.attributes() ?? trailer.attributes }
         : 'absent';
-    const block = this.#parts.cache.get(this.#blockAt(0));
+    const block = this.#parts.cache.get(this.#wholeBlock());
     if (!(block instanceof Promise)) return toRead(block);
     return block.then(toRead).catch((error: unknown) => (isLoss(error) ? 'absent' : 'unavailable'));
   }
 
   readAhead(): boolean {
-    return this.#parts.cache.readAhead(this.#blockAt(0));
+    return this.#parts.cache.readAhead(this.#wholeBlock());
   }
 
-  get #isOneBlock(): boolean {
-    return this.sizeBytes <= READ_SIZE;
-  }
-
-  async #readTrailer(): Promise<Trailer | undefined> {
+  async #readLayout(): Promise<Layout> {
     const { objects, content, cache, signal } = this.#parts;
-    if (this.#isOneBlock) return (await cache.get(this.#blockAt(0))).trailer;
-    return await this.#reporting(objects.trailer(content, signal));
+    if (content.size <= READ_SIZE) {
+      const whole = this.#wholeBlock();
+      const { trailer } = await cache.get(whole);
+      return { trailer, blocksIn: (start, end) => (start < Math.min(end, content.size) ? [whole] : []) };
+    }
+    if (content.format === HEADED) {
+      const head = await this.#reporting(objects.headed.head(content, signal));
+      if (!hasParts(head)) throw damaged();
+      return { trailer: head.trailer, blocksIn: this.#partsOf(head) };
+    }
+
+    // The other objects of format 1 may have survived the trailer.
+    const trailer = await this.#reporting(objects.segmented.trailer(content, signal)).catch((error: unknown) => {
+      if (!isLoss(error)) throw error;
+      return undefined;
+    });
+    return { trailer, blocksIn: (start, end) => this.#rangesIn(start, end) };
   }
 
-  #blockAt(index: number): BlockSource {
+  /** Returns a small content with its trailer, which take one request. */
+  #wholeBlock(): PlacedBlock {
     const { objects, content, signal } = this.#parts;
-    const start = index * READ_SIZE;
-    const size = Math.min(READ_SIZE, content.size - start);
-    const load = async (): Promise<Block> =>
-      this.#isOneBlock
-        ? await objects.readWhole(content, signal)
-        : { bytes: await objects.read(content, start, start + size, signal) };
-    return { key: `${objects.directory} ${content.hash} ${index}`, size, load: () => this.#reporting(load()) };
+    const load = (): Promise<Block> =>
+      inAnyFormat(content, async (format) => {
+        if (format !== HEADED) return await objects.segmented.readWhole(content, signal);
+        const head = await objects.headed.head(content, signal);
+        if (hasParts(head)) throw damaged();
+        return head;
+      });
+    return {
+      key: `${objects.directory} ${content.hash}`,
+      start: 0,
+      size: content.size,
+      load: () => this.#reporting(load()),
+    };
+  }
+
+  *#rangesIn(from: number, end: number): Generator<PlacedBlock> {
+    const { objects, content, signal } = this.#parts;
+    if (from >= Math.min(end, content.size)) return;
+    for (let start = from - (from % READ_SIZE); start < Math.min(end, content.size); start += READ_SIZE) {
+      const size = Math.min(READ_SIZE, content.size - start);
+      const load = async (): Promise<Block> => ({
+        bytes: await this.#reporting(objects.segmented.read(content, start, start + size, signal)),
+      });
+      yield { key: `${objects.directory} ${content.hash} ${start}`, start, size, load };
+    }
+  }
+
+  /** A part's block has the same key in every version, so they share it in the cache too. */
+  #partsOf({ family, parts }: PartedHead): Layout['blocksIn'] {
+    const { objects, signal } = this.#parts;
+    let position = 0;
+    const blocks = parts.map((part): PlacedBlock => {
+      const start = position;
+      position += part.size;
+      const load = async (): Promise<Block> => ({
+        bytes: await this.#reporting(objects.headed.readPart(family, part, signal)),
+      });
+      return {
+        key: objects.headed.partKeyOf(family, part.name),
+        start,
+        size: part.size,
+        sentSize: part.objectSize,
+        load,
+      };
+    });
+    const endingAfter = (offset: number): number => countWhile(blocks, ({ start, size }) => start + size <= offset);
+    return (start, end) => (start < end ? blocks.slice(endingAfter(start), endingAfter(end - 1) + 1) : []);
   }
 
   #reporting<T>(reading: Promise<T>): Promise<T> {
@@ -122,4 +174,15 @@ class BucketCopy implements RemoteCopy {
       throw error;
     });
   }
+}
+
+/** Returns the length of the prefix whose items satisfy a condition, by a binary search. No later item may. */
+function countWhile<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
+  let low = 0;
+  for (let high = items.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

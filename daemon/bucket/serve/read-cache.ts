@@ -12,7 +12,7 @@ const ENTRY_BYTES = 2_048;
 const UNUSED_MS = 2_000;
 
 /**
- * Nothing is read ahead while more is under way than this, and than arrives in one second. Requests share the
+ * Nothing is read ahead while this much is under way, and also as much as arrives in one second. Requests share the
  * line, so on a slow one each further request delays the block that a receiver waits for.
  */
 const LOADING_BYTES_MIN = 4 * 2 ** 20;
@@ -26,6 +26,8 @@ export interface Block {
 export interface BlockSource {
   readonly key: string;
   readonly size: number;
+  /** The bytes that the bucket sends for it, if they are fewer. */
+  readonly sentSize?: number;
   load(): Promise<Block>;
 }
 
@@ -61,7 +63,7 @@ export class ReadCache {
   /** Begins to load a block. Returns false if the budget is spent. */
   readAhead(source: BlockSource): boolean {
     if (this.#used.has(source.key) || this.#ahead.has(source.key)) return true;
-    if (this.#loadingBytes + source.size > Math.max(LOADING_BYTES_MIN, this.#arrived.rate())) return false;
+    if (this.#loadingBytes >= Math.max(LOADING_BYTES_MIN, this.#arrived.rate())) return false;
     while (this.#ahead.calculatedSize + source.size + ENTRY_BYTES > this.#ahead.maxSize) {
       const oldest = this.#ahead.rvalues().next().value;
       if (!oldest || performance.now() - oldest.beganAtMs < UNUSED_MS) return false;
@@ -76,18 +78,18 @@ export class ReadCache {
     this.#used.clear();
   }
 
-  #load({ key, size, load }: BlockSource): Entry {
+  #load({ key, size, sentSize = size, load }: BlockSource): Entry {
     const loading = load();
     const entry: Entry = { value: loading, size: size + ENTRY_BYTES, beganAtMs: performance.now() };
-    this.#loadingBytes += size;
+    this.#loadingBytes += sentSize;
     loading.then(
       (block) => {
-        this.#loadingBytes -= size;
-        this.#arrived.add(size);
+        this.#loadingBytes -= sentSize;
+        this.#arrived.add(sentSize);
         entry.value = block;
       },
       () => {
-        this.#loadingBytes -= size;
+        this.#loadingBytes -= sentSize;
         for (const cache of [this.#ahead, this.#used]) if (cache.peek(key) === entry) cache.delete(key);
       },
     );

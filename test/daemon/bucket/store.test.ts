@@ -92,7 +92,7 @@ test('empty, small, staged and streamed files are stored, freed on its proof, an
     staged: randomBytes(2 * MIB),
     big: randomBytes(9 * MIB),
   };
-  assert.is((await storeFiles(files)).length, 5);
+  assert.is((await storeFiles(files)).filter((key) => !key.includes('/parts/')).length, 4);
   assert.ok((await status()).is_uploading);
   await until('the cache has only the staged file', () => `${cachedSizes()}` === `${2 * MIB}`);
 
@@ -248,7 +248,7 @@ test('a check names a corrupt content, which is then repaired', async () => {
 });
 
 test('a content with a listed but refused object is neither confirmed nor counted, also after an upload', async () => {
-  const [first] = (await storeFiles({ file: randomBytes(8 * MIB + 1) })).sort();
+  const first = (await storeFiles({ file: randomBytes(8 * MIB + 1) })).find((key) => key.includes('/p-'));
   let uploadCount = 0;
   s3.fault = ({ operation, key }) => {
     if (key === first && operation === 'PUT') uploadCount++;

@@ -179,7 +179,7 @@ story('after a gap the whole Trash is unlisted, and its files can still be broug
   await team.expectServed('the text of back.txt', 'back.txt');
   await server.mt('purge', 'lab', 'secret.txt', '--yes');
   await untilBucket(server, ({ unlisted }) => unlisted === 2);
-  const contentCount = (): number => [...s3.objects.keys()].filter((key) => key.endsWith('.0')).length;
+  const contentCount = (): number => [...s3.objects.keys()].filter((key) => key.endsWith('.h')).length;
   await until('the purged content has left the bucket', () => contentCount() === 3, POLL);
   await server.ok('server', 'bucket', 'export', 'out', '--unlisted');
   safety.equal(Object.values(contentOf(server.path('out'))).sort(), ['after the copy', 'the text of stays.txt']);

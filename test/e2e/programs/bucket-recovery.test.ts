@@ -176,9 +176,9 @@ story('a directory store moves into a bucket through a kill, and back out, with 
   await server.ok('server', 'stop');
 
   // The bucket takes ten objects. Meanwhile the directory serves, and no copy claims that the bucket has the files.
-  const uploads = (): string[] => [...s3.objects.keys()].filter((key) => /\.\d+$/.test(key));
+  const uploads = (): string[] => [...s3.objects.keys()].filter((key) => /\.[0h]$/.test(key));
   s3.fault = ({ operation, key }) =>
-    operation === 'PUT' && /\.\d+$/.test(key) && uploads().length >= 10 ? 'hang' : null;
+    operation === 'PUT' && /\.[0h]$/.test(key) && uploads().length >= 10 ? 'hang' : null;
   await server.ok('server', 'start', ...bucketFlags(server, s3.access()));
   await until('the move has begun', () => uploads().length >= 10, POLL);
   await team.expectServed('first', 'plan.txt', '--version', '1');

@@ -123,7 +123,6 @@ async function expectAtGateway(server: Computer, cat: Computer, link: string, fi
 async function expectOnLaptop(cat: Computer, world: World, film: Buffer): Promise<void> {
   const mount = world.startMt('', ['mount', 'lab', '--json'], cat.home, cat.env);
   const { url } = JSON.parse((await once(createInterface({ input: mount.stdout }), 'line'))[0]);
-  // The range spans two objects.
   const start = 8 * MIB - 500;
   await runTool('curl', ['-sS', '--fail', '-r', `${start}-${start + 999}`, '-o', cat.path('part'), `${url}film.bin`]);
   safety.ok(film.subarray(start, start + 1_000).equals(readFileSync(cat.path('part'))), 'mt mount reads a range');
@@ -175,6 +174,7 @@ async function expectPurge(server: Computer, access: BucketAccess): Promise<void
   // Versioning may have been turned on since the first start.
   safety.match(text, /lifecycle\s+rule/);
 
-  const expected = before.length - Math.ceil(FILM_MIB / 8);
+  // Only the film has parts, and it has one head.
+  const expected = before.filter((key) => !key.includes('/parts/')).length - 1;
   await forSafety(until('its objects are gone', async () => (await storeKeys(access)).length === expected, POLL));
 }

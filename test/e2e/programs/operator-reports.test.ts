@@ -85,14 +85,19 @@ testOrSkip(
         },
         { everyMs: 1_000 },
       );
-    assert.is(await agrees(), 760 * KB);
+    // In a bucket, each of the 30 contents also has a trailer.
+    const firstSize = await agrees();
+    assert.ok(
+      usesBucketStores() ? firstSize > 760 * KB && firstSize < 775 * KB : firstSize === 760 * KB,
+      `${firstSize}`,
+    );
 
     // Equal contents: a bucket holds them once, and a directory may hold a restored one twice.
     copyFileSync(bob.path('Team/plan.txt'), bob.path('Team/copy.txt'));
     await bob.ok('restore_file', 'lab', 'Drafts/1.txt');
     await team.settle();
     const storeSize = await agrees();
-    assert.ok(usesBucketStores() ? storeSize === 760 * KB : storeSize >= 960 * KB, `${storeSize}`);
+    assert.ok(usesBucketStores() ? storeSize === firstSize : storeSize >= 960 * KB, `${storeSize}`);
 
     await bob.ok('link', 'lab', 'plan.txt');
     await server.ok('create_group', 'board');

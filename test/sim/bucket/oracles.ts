@@ -5,6 +5,7 @@ import { DAY_MS, MINUTE_MS } from '../../../codec/time.ts';
 import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
 import { UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
 import type { Log } from './log.ts';
+import { familyOf, isPart } from './provider.ts';
 import type { Process, Server } from './server.ts';
 import type { File, Simulation } from './simulation.ts';
 
@@ -45,13 +46,16 @@ export class Ledger {
 }
 
 export class Oracles {
-  /** The contents for which a lost server's DELETE may still arrive, until a running store sends one of its own. */
-  readonly evictedByLostServer = new Set<File>();
   /** The contents that the provider has damaged, or that were deleted behind a store's back. */
   readonly harmed = new Set<File>();
   /** The logs that went back in time, and whose bucket had later entries at that moment. */
   readonly outdated = new Set<Log>();
   readonly writtenLate = new Set<File>();
+  /** The contents whose upload is running. */
+  readonly uploading = new Set<File>();
+  readonly #doubted = new Set<File>();
+  /** The parts that any head of a content has named. */
+  readonly #partsEverOf = new Map<File, Set<string>>();
   readonly #sim: Simulation;
   #owner: Server | null = null;
   readonly #ownedUntil = new Map<Server, number>();
@@ -72,12 +76,20 @@ export class Oracles {
     this.#evicted.set(clone, new Set(this.#evicted.get(original)));
   }
 
-  wasEvicted(server: Server, file: File): boolean {
-    return this.#evicted.get(server)?.has(file) === true;
+  onWriteSent({ server }: Process, request: string): void {
+    if (!this.#isRecentOwner(server)) this.#sim.fail(`${server.name} sends ${request}, and is not the owner`);
   }
 
-  onWriteSent({ server }: Process, file: File): void {
-    if (!this.#isRecentOwner(server)) this.#sim.fail(`${server.name} writes ${file.name}, and is not the owner`);
+  onWritten(by: Process, file: File, wasWhole: boolean): void {
+    const { provider } = this.#sim;
+    if (wasWhole && !provider.isWhole(file)) this.onPartDeleted(by, file, 'a PUT');
+    const named = this.#partsEverOf.getOrInsert(file, new Set());
+    for (const key of provider.partsOf(file)) named.add(key);
+  }
+
+  /** A false 404 lets the store release a content. @param file absent for a part, which any content may use. */
+  onDenied(file: File | undefined): void {
+    for (const doubted of file ? [file] : this.#partsEverOf.keys()) this.#doubted.add(doubted);
   }
 
   onSegmentSent({ server }: Process): void {
@@ -85,24 +97,39 @@ export class Oracles {
     this.#requirePresent(server, 'writes a segment');
   }
 
-  onDeleteSent(process: Process, file: File): void {
-    this.evictedByLostServer.delete(file);
-    this.#requirePresent(process.server, `deletes ${file.name}`);
-    this.onWriteSent(process, file);
-    if (!this.#evicted.get(process.server)?.has(file)) this.#sim.fail(`${file.name} is deleted without an eviction`);
+  /** @param file absent for a part. */
+  onDeleteSent(process: Process, request: string, file: File | undefined): void {
+    this.#requirePresent(process.server, `sends ${request}`);
+    this.onWriteSent(process, request);
+    if (file && !this.#evicted.get(process.server)?.has(file))
+      this.#sim.fail(`${file.name} is deleted without an eviction`);
   }
 
-  onDeleted(by: Server, file: File): void {
+  /** Judges the deletion of a content's own object. */
+  onDeleted(by: Process, file: File): void {
     for (const server of this.#sim.servers) {
-      // A lost server's replacement is the same object here, but the lost one's request is that of a former owner.
-      const isOwnRequest = server === by && !this.evictedByLostServer.has(file);
-      if (isOwnRequest && server.ledger.claimed.has(file))
-        this.#sim.fail(`${file.name} is deleted while it is claimed`);
-      if (isOwnRequest) continue;
+      // A second server, or a disk image, has counted its copies before the other store decided to delete one.
+      const mustKnow = server === by.server && (server.incarnation === by.incarnation || server.incarnation.isFresh);
+      if (mustKnow && server.ledger.claimed.has(file)) this.#sim.fail(`${file.name} is deleted while it is claimed`);
+      if (mustKnow) continue;
       this.harmed.add(file);
       if (server === this.#owner && server.ledger.confirmed.has(file) && !this.#ownedUntil.has(server))
         this.#sim.fail(`a former owner's request deletes ${file.name}, which ${server.name} has confirmed`);
     }
+  }
+
+  /** Judges a request that has left a whole content without one of its parts. */
+  onPartDeleted(by: Process, file: File, cause = 'a sweep'): void {
+    const { server, incarnation } = by;
+    const { retiredAt, isPinned } = server.standingOf(file);
+    const isEvicted = this.#evicted.get(server)?.has(file) === true && !server.ledger.claimed.has(file);
+    // Only a listing protects a content that the trackers do not expect.
+    const isExpected = retiredAt === null || isPinned || server.ledger.claimed.has(file);
+    const isProtected = isExpected || incarnation.shown.has(file);
+    if (server.incarnation === incarnation && isProtected && !isEvicted && !this.harmed.has(file))
+      this.#sim.fail(`${cause} of ${server.name} destroys ${file.name}`);
+    this.onDeleted(by, file);
+    this.harmed.add(file);
   }
 
   /** Reports whether a documented rule lets the store delete a content now. */
@@ -128,7 +155,7 @@ export class Oracles {
       claimed.add(file);
     }
     for (const file of commit.release.map(sim.fileOf)) {
-      const isIntact = claimed.delete(file) && !this.harmed.has(file);
+      const isIntact = claimed.delete(file) && !this.harmed.has(file) && !this.#doubted.has(file);
       if (isIntact) sim.fail(`${server.name} releases ${file.name}, which is in the bucket`);
     }
     for (const [index, file] of evicted.map(sim.fileOf).entries()) {
@@ -179,12 +206,38 @@ export class Oracles {
   }
 
   requirePurged(server: Server, isScrubbed: boolean): void {
+    const { provider, scenario } = this.#sim;
+    const unused = this.#unusedParts();
     for (const file of server.ledger.purged) {
       // Only a listing finds what has arrived late, or what another store has written.
       const isHidden = !isScrubbed && (this.writtenLate.has(file) || this.#sim.isIndexPartial);
       const isGone = server.standingOf(file).retiredAt === 0;
-      if (isGone && !isHidden && this.#sim.provider.hasAny(file)) this.#sim.fail(`the purge has left ${file.name}`);
+      if (isGone && !isHidden && provider.hasAny(file)) this.#sim.fail(`the purge has left ${file.name}`);
+      const hasPart = unused.some((key) => this.#partsEverOf.get(file)?.has(key));
+      const mayBeOmitted = !isScrubbed && (scenario.omissionRate > 0 || Boolean(scenario.hiddenRate));
+      if (isGone && !isHidden && !mayBeOmitted && hasPart) this.#sim.fail(`the purge has left a part of ${file.name}`);
     }
+    if (isScrubbed && unused.length > 0) this.#sim.fail(`no content uses ${provider.describe(unused[0]!)}`);
+  }
+
+  /** A sweep may be stopped only by a head that the bucket really lacks, and a purge must then be pending. */
+  requireStoppedRightly(server: Server, stoppers: readonly File[]): void {
+    const { provider } = this.#sim;
+    for (const file of stoppers)
+      if (provider.hasHead(file)) this.#sim.fail(`${file.name} stops a sweep, and has a head`);
+    const { devices } = listDevices(server.world.state, server.world.actor(server.daemon), G);
+    if (devices.find(({ is_caller }) => is_caller)!.state === 'up_to_date') this.requirePurged(server, false);
+  }
+
+  /** Returns the parts that no head names, apart from those in a family that has an unfinished upload. */
+  #unusedParts(): string[] {
+    const { provider, files } = this.#sim;
+    const named = new Set(files.values().flatMap((file) => provider.partsOf(file)));
+    const headless = files.values().filter((file) => !provider.hasHead(file));
+    const unfinished = new Set(headless.flatMap((file) => provider.markersOf(file)).map(familyOf));
+    return [...provider.objects.keys()].filter(
+      (key) => isPart(key) && !named.has(key) && !unfinished.has(familyOf(key)),
+    );
   }
 
   requireConverged(server: Server): void {
@@ -194,7 +247,7 @@ export class Oracles {
     const { copies } = listOwnCopies(world.state, actor, { ...G, after: null, limit: 1_000 });
     const counted = new Set(copies.filter(({ away }) => !away).map(({ manifest_hash }) => sim.fileOf(manifest_hash)));
     for (const file of counted)
-      if (!sim.provider.isWhole(file)) sim.fail(`${file.name} counts, and is not in the bucket`);
+      if (!sim.provider.decrypts(file)) sim.fail(`${file.name} counts, and is not in the bucket`);
 
     let isComplete = true;
     for (const file of sim.files.values()) {

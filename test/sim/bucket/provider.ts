@@ -1,12 +1,34 @@
-// A bucket that fails, delays, loses answers, applies requests late, and omits keys from listings.
+// A bucket that fails, delays, loses answers, applies requests late or twice, denies that it has an object, and omits
+// keys from listings.
 import { directoryOf, lastObjectOf, ObjectNames } from '../../../daemon/bucket/objects/format.ts';
+import type { Geometry } from '../../../daemon/bucket/objects/part-format.ts';
 import { BucketError, type ObjectStorage } from '../../../daemon/bucket/objects/storage.ts';
-import type { Process } from './server.ts';
+import { readPlainContent, readPlainHead } from '../../daemon/bucket/objects/plain-reader.ts';
+import type { Outcome, Process } from './server.ts';
 import type { File, Simulation } from './simulation.ts';
 
 export const STORE_KEY = Buffer.alloc(32, 7);
+/** The simulator's files do not compress, so their families are coarse, and each part is one block. */
+export const BLOCK_SIZE = 128;
+export const GEOMETRY: Geometry = {
+  inlineMax: 64,
+  loneMax: 3 * BLOCK_SIZE,
+  fineMax: 0,
+  partedMax: 64 * BLOCK_SIZE,
+  partMin: BLOCK_SIZE / 4,
+  partMax: BLOCK_SIZE / 4,
+  cutBits: 17,
+  padding: 16,
+  familyObjectsMax: 30,
+};
+
+/** `missing`: a 404, although the object exists. `repeated`: a PUT succeeds, and its first attempt arrives late. */
+export type Fault = Outcome | 'missing' | 'repeated';
 
 const isSegment = (key: string): boolean => key.startsWith('log/');
+export const isPart = (key: string): boolean => key.includes('/p-');
+const isMarker = (key: string): boolean => key.includes('/m-');
+export const familyOf = (key: string): string => key.split('/')[2]!;
 
 export class Provider {
   readonly objects = new Map<string, Buffer>();
@@ -14,81 +36,163 @@ export class Provider {
   refusesSegments = false;
   /** The next DELETE arrives late. With two servers, all do. */
   delaysDeletions = false;
+  /** A story's faults. A request reads like `PUT c1.h`, `GET c1.m` for a marker, `DELETE part 3` or `LIST family`. */
+  fault: (request: string) => Fault | null = () => null;
+  /** A story's omissions, by the same names. */
+  omits: (name: string) => boolean = () => false;
   requestCount = 0;
   readonly #sim: Simulation;
   readonly #names: ObjectNames;
+  /** The keys that every listing omits while the faults last. */
+  readonly #hidden = new Set<string>();
+  /** The keys whose last GET was a false 404. The next one tells the truth. */
+  readonly #denied = new Set<string>();
+  readonly #partNumbers = new Map<string, number>();
+  readonly #partKeys = new WeakMap<Buffer, string[]>();
+  readonly #prefixes = new Map<File, string>();
 
   constructor(sim: Simulation, createdAtMs: number) {
     this.#sim = sim;
     this.#names = new ObjectNames(STORE_KEY, directoryOf(STORE_KEY, { groupId: 'g', createdAtMs }));
   }
 
-  keysOf(file: File): string[] {
-    return Array.from({ length: lastObjectOf(file) + 1 }, (_, object) => this.#names.prefixOf(file) + object);
+  /** Returns the keys that a reader needs for a content, in each format of which the bucket has an object. */
+  copiesOf(file: File): string[][] {
+    const prefix = this.#prefixOf(file);
+    const segmented = Array.from({ length: lastObjectOf(file) + 1 }, (_, object) => prefix + object);
+    const copies = [[`${prefix}h`, ...this.partsOf(file)], segmented];
+    return copies.filter((keys) => keys.some((key) => this.objects.has(key)));
+  }
+
+  hasHead(file: File): boolean {
+    return this.objects.has(`${this.#prefixOf(file)}h`);
+  }
+
+  /** Returns the keys of the parts that a content's head names now. */
+  partsOf(file: File): string[] {
+    const key = `${this.#prefixOf(file)}h`;
+    const head = this.objects.get(key);
+    return head ? this.#partKeys.getOrInsertComputed(head, () => readPlainHead(STORE_KEY, key, head).partKeys) : [];
+  }
+
+  markersOf(file: File): string[] {
+    const name = this.#prefixOf(file).slice(-97, -1);
+    return [...this.objects.keys()].filter((key) => key.endsWith(`/m-${name}`));
   }
 
   isWhole(file: File): boolean {
-    return this.keysOf(file).every((key) => this.objects.has(key));
+    return this.copiesOf(file).some((keys) => keys.every((key) => this.objects.has(key)));
+  }
+
+  /** Reports whether a reader that shares no code with the store gets the content's bytes. */
+  decrypts(file: File): boolean {
+    return this.copiesOf(file).some(([key]) =>
+      readPlainContent(STORE_KEY, this.objects, key!)?.bytes.equals(file.bytes),
+    );
   }
 
   hasAny(file: File): boolean {
-    return this.keysOf(file).some((key) => this.objects.has(key));
+    return this.copiesOf(file).length + this.markersOf(file).length > 0;
+  }
+
+  /** Deletes an object behind the store's back. */
+  lose(key: string): void {
+    const { oracles } = this.#sim;
+    this.#sim.trace(`  ${this.describe(key)} is lost`);
+    const users = [...this.#sim.files.values()].filter((file) => this.copiesOf(file).flat().includes(key));
+    // A running upload may have seen the part in a listing.
+    for (const file of [...users, ...(isPart(key) ? oracles.uploading : [])]) oracles.harmed.add(file);
+    this.objects.delete(key);
+  }
+
+  describe(key: string): string {
+    if (isSegment(key)) return `segment ${key.split('/')[2]!.replace(/\b0+/g, '')}`;
+    if (isPart(key)) return `part ${this.#partNumbers.getOrInsert(key, this.#partNumbers.size)}`;
+    const file = this.#fileAt(key);
+    return file ? `${file.name}.${isMarker(key) ? 'm' : key.split('.').at(-1)}` : 'owner';
   }
 
   storageOf(process: Process): ObjectStorage {
-    const { oracles, prng, scenario } = this.#sim;
-    const { server } = process;
-    const request = <T>(what: string, effect: (isLate: boolean) => T): Promise<T> => {
-      // A content that the provider has lost is tried again, with a backoff.
-      if (![...oracles.harmed].some(({ name }) => what.startsWith(`GET ${name}.`))) this.requestCount++;
+    const sim = this.#sim;
+    const { oracles, prng, scenario } = sim;
+    const happens = (rate = 0): boolean => rate > 0 && sim.hasFaults && prng.chance(rate);
+    const request = <T>(what: string, effect: (isLate: boolean) => T, fault = this.#faultOf(what)): Promise<T> => {
+      if (!this.#isRetryOfLoss(what)) this.requestCount++;
       const fail = (isUnanswered: boolean) => new BucketError('unavailable', 'No response', { isUnanswered });
-      const isDelayed = this.delaysDeletions && what.startsWith('DELETE');
-      this.delaysDeletions &&= !isDelayed || this.#sim.servers.length > 1;
-      const isRefused = this.isDown || (this.refusesSegments && what.startsWith('PUT segment'));
-      return process.request(what, effect, fail, isRefused ? 'refused' : isDelayed ? 'late' : null);
+      return process.request(what, effect, fail, fault === 'missing' || fault === 'repeated' ? null : fault);
     };
-    const describe = (key: string): string =>
-      isSegment(key)
-        ? `segment ${key.split('/')[2]!.replace(/\b0+/g, '')}`
-        : `${this.#fileAt(key)?.name ?? 'owner'}${/\.\d+$/.exec(key) ?? ''}`;
-    const listed = (prefix: string): string[] =>
-      [...this.objects.keys()]
-        .filter((key) => key.startsWith(prefix) && !(this.#sim.hasFaults && prng.chance(scenario.omissionRate)))
-        .sort();
+    const isOmitted = (key: string): boolean =>
+      sim.hasFaults && (prng.chance(scenario.omissionRate) || this.#hidden.has(key) || this.omits(this.describe(key)));
 
     return {
-      put: (key, body) => {
+      put: (key, body, _signal, onUnanswered) => {
+        const what = `PUT ${this.describe(key)}`;
         const file = this.#fileAt(key);
-        if (file) oracles.onWriteSent(process, file);
+        if (file || isPart(key)) oracles.onWriteSent(process, what);
         if (isSegment(key)) oracles.onSegmentSent(process);
-        return request(`PUT ${describe(key)}`, (isLate) => {
-          if (key === 'owner') oracles.onOwnerWritten(server);
-          if (file && isLate) oracles.writtenLate.add(file);
+        const effect = (isLate: boolean): void => {
+          if (key === 'owner') oracles.onOwnerWritten(process.server);
+          // A sweep waits for late requests. The deletion of a content without parts does not.
+          const isOfFamily = isMarker(key) || (key.endsWith('.h') && file!.size > GEOMETRY.inlineMax);
+          if (file && isLate && !isOfFamily) oracles.writtenLate.add(file);
+          if (key.includes('/') && !isSegment(key) && happens(scenario.hiddenRate)) this.#hidden.add(key);
+          const wasWhole = file !== undefined && this.isWhole(file);
           this.objects.set(key, body);
-        });
+          if (file) oracles.onWritten(process, file, wasWhole);
+        };
+        const fault = this.#faultOf(what);
+        if (fault === 'repeated' || (onUnanswered && happens(scenario.repeatRate))) {
+          request(what, effect, 'late').catch(() => {});
+          onUnanswered?.();
+        }
+        return request(what, effect, fault);
       },
-      get: (key, start, end) =>
-        request(`GET ${describe(key)}`, () => {
-          if (!this.objects.has(key)) throw new BucketError('missing', 'No such key');
+      get: (key, start, end) => {
+        const what = `GET ${this.describe(key)}`;
+        const fault = this.#faultOf(what);
+        const effect = (): Buffer => {
+          const isOfContent = key !== 'owner' && !isSegment(key);
+          const isDenied =
+            fault === 'missing' || (!this.#denied.delete(key) && isOfContent && happens(scenario.denialRate));
+          if (isDenied) {
+            this.#denied.add(key);
+            oracles.onDenied(this.#fileAt(key));
+            sim.trace('    (a false 404)');
+          }
+          if (isDenied || !this.objects.has(key)) throw new BucketError('missing', 'No such key');
           return this.objects.get(key)!.subarray(start, end);
-        }),
+        };
+        return request(what, effect, fault);
+      },
       delete: (key) => {
-        const file = this.#fileAt(key)!;
-        oracles.onDeleteSent(process, file);
-        return request(`DELETE ${describe(key)}`, () => {
-          if (this.objects.delete(key)) oracles.onDeleted(server, file);
+        const what = `DELETE ${this.describe(key)}`;
+        const file = this.#fileAt(key);
+        oracles.onDeleteSent(process, what, file);
+        return request(what, () => {
+          const users = [...sim.files.values()].filter(
+            (user) => this.partsOf(user).includes(key) && this.isWhole(user),
+          );
+          if (!this.objects.delete(key)) return;
+          if (file && !isMarker(key)) oracles.onDeleted(process, file);
+          for (const user of users) if (!this.isWhole(user)) oracles.onPartDeleted(process, user);
         });
       },
       list: (prefix, _signal, after = '') => {
-        const rowOf = (key: string) => ({ key, size: this.objects.get(key)!.length, writtenAtMs: 0 });
-        const rows = () =>
-          request('LIST', () =>
-            listed(prefix)
-              .filter((key) => key > after)
-              .map(rowOf),
-          );
+        const effect = () => {
+          const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix) && !isOmitted(key));
+          const listed = keys.filter((key) => key > after).sort();
+          return listed.map((key) => ({ key, size: this.objects.get(key)!.length, writtenAtMs: 0 }));
+        };
+        const isOfFamily = prefix.includes('/parts/');
+        const noteShown = (key: string): void => {
+          const file = this.#fileAt(key);
+          // A proof lists a family too, and looks only for parts.
+          if (file && !isOfFamily) process.incarnation.shown.add(file);
+        };
         return (async function* () {
-          yield* await rows();
+          const rows = await request(isOfFamily ? 'LIST family' : 'LIST', effect);
+          yield* rows;
+          for (const { key } of rows) noteShown(key);
         })();
       },
       directories: () =>
@@ -98,8 +202,29 @@ export class Provider {
     };
   }
 
+  #faultOf(request: string): Fault | null {
+    const isDelayed = this.delaysDeletions && request.startsWith('DELETE');
+    this.delaysDeletions &&= !isDelayed || this.#sim.servers.length > 1;
+    if (this.isDown || (this.refusesSegments && request.startsWith('PUT segment'))) return 'refused';
+    if (isDelayed) return 'late';
+    return this.#sim.hasFaults ? this.fault(request) : null;
+  }
+
+  /** A content that the provider has lost is tried again, with a backoff. */
+  #isRetryOfLoss(request: string): boolean {
+    const harmed = [...this.#sim.oracles.harmed];
+    if (/^(GET part|LIST family)/.test(request))
+      return harmed.some((file) => this.hasHead(file) && !this.isWhole(file));
+    return harmed.some(({ name }) => request.startsWith(`GET ${name}.`));
+  }
+
+  #prefixOf(file: File): string {
+    return this.#prefixes.getOrInsertComputed(file, () => this.#names.prefixOf(file));
+  }
+
+  /** Returns the content of an object, a head or a marker. */
   #fileAt(key: string): File | undefined {
-    const parsed = this.#names.parse(key);
-    return parsed ? this.#sim.files.get(parsed.content.hash) : undefined;
+    const name = /[/-]([0-9a-f]{96})(\.\w+)?$/.exec(key)?.[1];
+    return name ? this.#sim.files.values().find((file) => this.#prefixOf(file).endsWith(`${name}.`)) : undefined;
   }
 }

@@ -82,7 +82,7 @@ test('a purge deletes an upload that a power cut has interrupted', async () => {
 
 test('a server that is lost just after a free is restored with the freed file', async () => {
   const { counts } = await story(['save', 300], ['free', 100], 'loseServer');
-  assert.equal(counts, { evictions: 0, confirmations: 1, lostServers: 1 });
+  assert.equal(counts, { evictions: 0, confirmations: 1, lostServers: 1, stoppedSweeps: 0 });
 });
 
 test('a lost server loses at most the last 5 seconds', async () => {

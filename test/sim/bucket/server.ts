@@ -1,4 +1,5 @@
 // A server: the real tracker state, and a store that runs the real keeper on an index in memory.
+import { hash as digest } from 'node:crypto';
 import Database from 'better-sqlite3';
 import { findSession } from '../../../cluster/state/access/guards.ts';
 import { payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';
@@ -19,7 +20,7 @@ import { listedOf } from '../../../daemon/folder/service/version-listing.ts';
 import { closeState, ok, restoreFrom, type StateWorld, snapshotOf, tokenOf } from '../../cluster/state/world.ts';
 import { Log } from './log.ts';
 import { Ledger } from './oracles.ts';
-import { STORE_KEY } from './provider.ts';
+import { GEOMETRY, STORE_KEY } from './provider.ts';
 import type { File, Simulation } from './simulation.ts';
 
 export const G = { group_id: 'g' };
@@ -27,8 +28,20 @@ export const G = { group_id: 'g' };
 const PAGE_ROWS = 3;
 /** A signature's life. */
 const LATE_MS_MAX = 15 * MINUTE_MS;
+const SLOW_MS = 2 * MINUTE_MS;
 /** The writer's poll of its bases would be most of a run's events, so it is slowed down. */
 const BASES_POLL = { ms: 3_000, slowedMs: 30 * MINUTE_MS };
+
+/** What happens to a request. `lost`: its answer is. `slow`: it is answered, after two minutes. */
+export type Outcome = 'answered' | 'refused' | 'lost' | 'late' | 'slow';
+
+/** One history of a store's index. A lost server's replacement, and a disk image, begin another. */
+export interface Incarnation {
+  /** The contents whose head or marker a listing has shown to it. */
+  readonly shown: Set<File>;
+  /** It began on an empty disk. */
+  readonly isFresh: boolean;
+}
 
 interface Backup {
   readonly image: Uint8Array;
@@ -44,6 +57,9 @@ export class Server {
   log: Log;
   ledger = new Ledger();
   backup: Backup | null = null;
+  /** The index at the time of `backup`. */
+  backedUpIndex: Buffer | null = null;
+  incarnation: Incarnation = { shown: new Set(), isFresh: false };
   /** The last off-site copy, which is the archive's base. */
   copy: Backup | null = null;
   /** The state at each index at which a segment may end. */
@@ -139,6 +155,7 @@ export class Server {
 /** One run of a store, from its start to its kill. Its requests may outlive it. */
 export class Process {
   readonly server: Server;
+  readonly incarnation: Incarnation;
   readonly keeper: Keeper;
   readonly #sim: Simulation;
   readonly #db: Database.Database;
@@ -152,6 +169,7 @@ export class Process {
     const { events, provider } = sim;
     this.#sim = sim;
     this.server = server;
+    this.incarnation = server.incarnation;
     this.#daemon = server.daemon;
     const db = new Database(server.disk.written ?? ':memory:');
     this.#db = db;
@@ -180,6 +198,7 @@ export class Process {
       fingerprint: server.daemon,
       computerName: server.name,
       dropCached: () => {},
+      randomHex: (size) => digest('sha256', `${sim.drawCount++}`).slice(0, 2 * size),
       undoDays: undefined,
       isRevived: revivedTestOf(server.revived),
       listGroups: () => this.#call('groups', () => [{ groupId: 'g', createdAtMs: sim.createdAtMs }]),
@@ -190,7 +209,8 @@ export class Process {
     };
     const storage = provider.storageOf(this);
     const logPorts = this.#logPorts();
-    this.keeper = new Keeper({ ports, index, storage, logStorage: storage, logPorts, storeKey: STORE_KEY });
+    const geometry = { ...GEOMETRY, ...sim.scenario.geometry };
+    this.keeper = new Keeper({ ports, index, storage, logStorage: storage, logPorts, storeKey: STORE_KEY, geometry });
     this.keeper.onMemberships();
   }
 
@@ -219,7 +239,7 @@ export class Process {
     what: string,
     effect: (isLate: boolean) => T,
     fail: (isUnanswered: boolean) => Error,
-    forced: 'refused' | 'late' | null = null,
+    forced: Outcome | null = null,
   ): Promise<T> {
     const sim = this.#sim;
     const { events, prng } = sim;
@@ -230,11 +250,13 @@ export class Process {
 
     if (outcome === 'refused' || outcome === 'late') respond(() => reject(fail(outcome === 'late')));
     if (outcome === 'refused') return promise;
-    events.at(events.nowMs + (outcome === 'late' ? prng.int(0, LATE_MS_MAX) : sim.latencyMs()), () => {
+    const lateMs = (): number => sim.scenario.lateMs ?? prng.int(0, LATE_MS_MAX);
+    const delayMs = outcome === 'late' ? lateMs() : outcome === 'slow' ? SLOW_MS : sim.latencyMs();
+    events.at(events.nowMs + delayMs, () => {
       sim.trace(`  ${this.server.name}: ${what} (${outcome})`);
       try {
         const result = effect(outcome === 'late' || !this.#isAlive);
-        respond(() => (outcome === 'answered' ? resolve(result) : reject(fail(true))));
+        respond(() => (outcome === 'answered' || outcome === 'slow' ? resolve(result) : reject(fail(true))));
       } catch (error) {
         if (toMtError(error).code === 'INTERNAL') sim.fail(String((error as Error).stack));
         respond(() => reject(error));
@@ -363,7 +385,9 @@ export class Process {
       await this.#delay();
       file.bytes.copy(into, 0, position);
     };
-    await store({ manifest: file.manifest, attributes: null, read });
+    const { uploading } = this.#sim.oracles;
+    uploading.add(file);
+    await store({ manifest: file.manifest, attributes: null, read }).finally(() => uploading.delete(file));
   }
 
   #at(atMs: number, run: () => void) {

@@ -8,13 +8,15 @@ import type { Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../daemon/base/system/hex.ts';
 import { check, forget } from '../../../daemon/bucket/keeper/operations.ts';
 import { OBJECT_SIZE } from '../../../daemon/bucket/objects/format.ts';
+import type { Geometry } from '../../../daemon/bucket/objects/part-format.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { retiredOf } from '../../cluster/state/rows.ts';
 import { closeState, ok, StateWorld, tokenOf } from '../../cluster/state/world.ts';
+import { noise } from '../../daemon/bucket/objects/contents.ts';
 import { Prng } from '../cluster/prng.ts';
 import { Events } from './events.ts';
 import { Oracles } from './oracles.ts';
-import { Provider } from './provider.ts';
+import { BLOCK_SIZE, Provider } from './provider.ts';
 import { G, Server } from './server.ts';
 
 export interface File {
@@ -28,7 +30,16 @@ export interface File {
 export interface Scenario {
   readonly failureRate: number;
   readonly omissionRate: number;
+  /** The share of the keys that every listing omits. */
+  readonly hiddenRate?: number;
+  /** The share of the GETs that get a false 404. */
+  readonly denialRate?: number;
+  /** The share of a family's PUTs that succeed, and arrive again later. */
+  readonly repeatRate?: number;
   readonly latencyMsMax: number;
+  /** How long a late request takes. Otherwise that is random. */
+  readonly lateMs?: number;
+  readonly geometry?: Partial<Geometry>;
   /** Each is followed by a random pause, unless it names its own. */
   readonly script: readonly Step[];
   /** The store is killed after this event. */
@@ -37,7 +48,9 @@ export interface Scenario {
   readonly paths?: readonly string[];
 }
 export type Action = keyof Simulation['actions'];
-export type Step = Action | readonly [action: Action, pauseMs: number];
+/** A function is a story's own action. */
+type Act = Action | ((simulation: Simulation) => unknown);
+export type Step = Act | readonly [action: Act, pauseMs: number];
 
 const PATHS = ['a', 'b', 'c'];
 const PAUSES_MS = [0, 5, 20, 60, 200, 1_000, 5_000, 90_000, 25 * MINUTE_MS];
@@ -55,10 +68,40 @@ const OPTIONAL: Action[] = [
 // biome-ignore format: a list
 const DISTURBING: Action[] = [
   'kill', 'powerCut', 'toggleOutage', 'toggleSegments', 'restore', 'startImage', 'loseServer', 'take', 'restoreUntil',
+  'revertDisk',
 ];
 
+// biome-ignore format: a list
+const WITH_PARTS: Action[] = [
+  'edit', 'edit', 'edit', 'edit', 'edit', 'edit', 'saveAgain', 'skipMonth', 'skipMonth', 'purge', 'free', 'kill', 'backUp',
+];
+// biome-ignore format: a list
+const OPTIONAL_WITH_PARTS: Action[] = [
+  'remove', 'move', 'snapshot', 'removeSnapshot', 'dropVersions', 'toggleMember', 'powerCut', 'loseObject', 'restore',
+  'loseServer', 'revertDisk', 'rehearse', 'take', 'forget', 'scrub', 'saveAtEviction', 'delayDeletion', 'save',
+];
+
+/** Half of the seeds edit files that have parts, with all faults at once. */
 export function scenarioOf(seed: number): Scenario {
   const prng = new Prng(seed);
+  return seed % 4 >= 2 ? scenarioWithParts(prng) : scenarioOfSmallFiles(prng);
+}
+
+function scenarioWithParts(prng: Prng): Scenario {
+  const actions = [...WITH_PARTS, ...OPTIONAL_WITH_PARTS.filter(() => prng.chance(0.5))];
+  return {
+    script: Array.from({ length: 30 }, () => prng.pick(actions)),
+    paths: prng.pick([['a'], ['a', 'b']]),
+    failureRate: prng.pick([0.01, 0.05]),
+    omissionRate: prng.pick([0, 0.2]),
+    hiddenRate: prng.pick([0, 0.1, 0.3]),
+    denialRate: prng.pick([0.02, 0.1]),
+    repeatRate: prng.pick([0, 0.03]),
+    latencyMsMax: prng.pick([5, 50, 1_000]),
+  };
+}
+
+function scenarioOfSmallFiles(prng: Prng): Scenario {
   const actions = [...OFTEN, ...OPTIONAL.filter(() => prng.chance(0.5))];
   const script = Array.from({ length: 30 }, () => prng.pick(actions));
   if (prng.chance(0.1)) script[prng.int(0, 10)] = 'saveLarge';
@@ -87,8 +130,10 @@ export class Simulation {
   /** By hash. */
   readonly files = new Map<string, File>();
   readonly createdAtMs: number;
-  readonly counts = { evictions: 0, confirmations: 0, lostServers: 0 };
+  readonly counts = { evictions: 0, confirmations: 0, lostServers: 0, stoppedSweeps: 0 };
   readonly timeline: string[] = [];
+  /** The random names that the stores have drawn. */
+  drawCount = 0;
   hasFaults = true;
   isMemberOnline = true;
   /** No off-site copy succeeds. */
@@ -100,6 +145,8 @@ export class Simulation {
   /** The number of events before the script ended. */
   scriptedCount = 0;
   readonly #pathsOf = new Map<File, Set<string>>();
+  /** By path: the letters that stand for the blocks of its last edit. */
+  readonly #blocks = new Map<string, string>();
   #violation: string | null = null;
   #savesAtEviction = false;
   /** When a restart, an outage or a takeover last held up the archive. */
@@ -127,10 +174,13 @@ export class Simulation {
     try {
       this.#server.start();
       for (const step of scenario.script) {
-        const [action, pauseMs] = typeof step === 'string' ? [step, prng.pick(PAUSES_MS)] : step;
-        this.trace(action);
-        this.actions[action]();
-        if (DISTURBING.includes(action)) this.#disturbedAtMs = events.nowMs;
+        const [action, pauseMs] = typeof step === 'object' ? step : [step, prng.pick(PAUSES_MS)];
+        if (typeof action === 'function') action(this);
+        else {
+          this.trace(action);
+          this.actions[action]();
+        }
+        if (DISTURBING.includes(action as Action)) this.#disturbedAtMs = events.nowMs;
         await events.run(1 + pauseMs);
       }
       this.scriptedCount = events.count;
@@ -170,11 +220,24 @@ export class Simulation {
     return 1 + this.prng.int(0, this.scenario.latencyMsMax);
   }
 
+  /** Saves a file with one part for each letter. Equal letters give an equal content, which has them as its name. */
+  saveBlocks(blocks: string, path = this.#somePath()): void {
+    const made = fileOf(blocks, Buffer.concat([...blocks].map((letter) => noise(BLOCK_SIZE, letter))));
+    this.#blocks.set(path, blocks);
+    this.#save(this.files.get(made.hash) ?? made, path);
+  }
+
   readonly fileOf = (hash: Uint8Array): File => this.files.get(hexOf(hash))!;
 
   readonly actions = {
     // The member.
     save: () => this.#save(fileOf(`c${this.files.size}`, Buffer.from(`content ${this.files.size}`))),
+    /** With few letters, an edit often brings a block back that a sweep has deleted. */
+    edit: () => {
+      const path = this.#somePath();
+      const blocks = [...(this.#blocks.get(path) ?? this.prng.pick(['ABC', 'ABCD', 'ABCD']))];
+      this.saveBlocks(blocks.with(this.prng.int(0, blocks.length - 1), this.prng.pick([...'ABCDEFG'])).join(''), path);
+    },
     saveLarge: () => {
       large ??= fileOf('large', Buffer.alloc(OBJECT_SIZE + 1));
       this.#save(large);
@@ -192,9 +255,8 @@ export class Simulation {
       for (const paths of this.#pathsOf.values()) if (paths.has(path)) paths.add(to);
       this.#commit({ steps: [{ op: 'move', path, expect: revision, to }] });
     },
-    purge: () => {
+    purge: (path = this.#somePath()) => {
       const server = this.#server;
-      const path = this.#somePath();
       const known = [...this.files.values()].filter((file) => server.standingOf(file).retiredAt !== 0);
       this.#remove(path);
       if (!server.run('ann', 'purge', { ...G, path, from: null }).reply.ok) return;
@@ -255,10 +317,7 @@ export class Simulation {
     loseObject: () => {
       const stored = [...this.files.values()].filter((file) => this.provider.isWhole(file));
       if (stored.length === 0) return;
-      const file = this.prng.pick(stored);
-      this.trace(`  ${file.name} is lost`);
-      this.oracles.harmed.add(file);
-      this.provider.objects.delete(this.prng.pick(this.provider.keysOf(file)));
+      this.provider.lose(this.prng.pick(this.provider.copiesOf(this.prng.pick(stored)).flat()));
     },
 
     // The servers and their operator.
@@ -266,6 +325,7 @@ export class Simulation {
     powerCut: () => this.#restart(true),
     backUp: () => {
       this.#server.backup = this.#server.backUp();
+      this.#server.backedUpIndex = this.#server.process!.image();
     },
     /** The trackers go back to the backup, without the archive. */
     restore: () => this.#goBack(true),
@@ -282,6 +342,17 @@ export class Simulation {
     },
     /** They start on a copy of their data directory. */
     startImage: () => this.#goBack(false),
+    /** The whole disk goes back to the backup, with the store's index. */
+    revertDisk: () => {
+      const server = this.#server;
+      this.#goBack(false, () => {
+        server.disk = { written: server.backedUpIndex!, flushed: server.backedUpIndex! };
+        server.incarnation = { shown: new Set(), isFresh: false };
+        this.isIndexPartial = true;
+        // That index counts what was deleted since, until its next listing.
+        for (const file of this.files.values()) if (!this.provider.isWhole(file)) this.oracles.harmed.add(file);
+      });
+    },
     loseServer: () => this.#loseServer(),
     rehearse: () => this.#addServer(false),
     clone: () => this.#addServer(true),
@@ -323,11 +394,13 @@ export class Simulation {
     await events.run(20 * MINUTE_MS);
     void server.process!.keeper.owner.take();
     await events.run(QUIET_MS);
+    await this.#removeStoppers();
     oracles.requirePurged(server, false);
 
     this.trace('the last check');
     void this.#check().catch((error: unknown) => this.fail(`the check fails: ${error}`));
     await events.run(QUIET_MS);
+    await this.#removeStoppers();
     oracles.requirePurged(server, true);
     oracles.requireConverged(server);
 
@@ -346,8 +419,30 @@ export class Simulation {
     });
     this.actions.skipMonth();
     await events.run(QUIET_MS);
+    await this.#removeStoppers();
     oracles.requireExpired(retired);
     oracles.requireConverged(server);
+  }
+
+  /** The operator and the member give up each version that stops a sweep, as the status advises. */
+  async #removeStoppers(): Promise<void> {
+    const server = this.#server;
+    for (let round = 0; round <= this.files.size; round++) {
+      const { families } = server.process!.keeper.group('g')!.context.group;
+      const stoppers = families.stoppers(this.files.size).map((hash) => this.files.get(hash)!);
+      if (stoppers.length === 0) return;
+      this.trace(`${stoppers.map(({ name }) => name)} stops a sweep`);
+      this.counts.stoppedSweeps++;
+      this.oracles.requireStoppedRightly(server, stoppers);
+      this.actions.removeSnapshot();
+      for (const file of stoppers) {
+        const isKnown = server.standingOf(file).retiredAt !== 0;
+        if (isKnown) for (const path of this.#pathsOf.get(file)!) this.actions.purge(path);
+        else this.actions.forget();
+      }
+      await this.events.run(QUIET_MS);
+    }
+    this.fail('a sweep stays stopped');
   }
 
   #check(): Promise<unknown> {
@@ -358,9 +453,8 @@ export class Simulation {
     return this.prng.pick(this.scenario.paths ?? PATHS);
   }
 
-  #save(file: File): void {
+  #save(file: File, path = this.#somePath()): void {
     const { ledger } = this.#server;
-    const path = this.#somePath();
     const expect = this.#server.tree().files.find((entry) => entry.path === path)?.revision ?? 0;
     this.files.set(file.hash, file);
     const put = { op: 'put', path, expect, manifest: file.manifest as Uint8Array<ArrayBuffer> } as const;
@@ -447,11 +541,7 @@ export class Simulation {
     server.disk = {};
     server.daemon = `store ${events.count}`;
     this.isIndexPartial = true;
-    // Requests of the lost server may still arrive.
-    for (const file of this.files.values().filter((file) => oracles.wasEvicted(server, file))) {
-      oracles.harmed.add(file);
-      oracles.evictedByLostServer.add(file);
-    }
+    server.incarnation = { shown: new Set(), isFresh: true };
 
     const reach = log.reachIn(provider.objects, copy.log.head.index);
     this.trace(`  restored to ${reach} of ${log.head.index}`);

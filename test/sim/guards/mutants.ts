@@ -254,9 +254,9 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
   {
     name: "copies: a bucket's listing is enough",
-    file: 'daemon/bucket/objects/bucket.ts',
-    find: 'forEachConcurrently(toRead,',
-    replace: 'forEachConcurrently(toRead.slice(1),',
+    file: 'daemon/bucket/objects/headed.ts',
+    find: '[request(sample), ',
+    replace: '[',
     test: ['daemon/bucket/store', 'listed but refused object'],
   },
   {
@@ -674,14 +674,14 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
   {
     name: "a content's last object does not wait for the others",
-    file: 'daemon/bucket/objects/bucket.ts',
+    file: 'daemon/bucket/objects/segmented.ts',
     find: 'isFinal ? puts : []',
     replace: '[]',
     test: ['daemon/bucket/objects/format', 'the last object is not sent'],
   },
   {
     name: 'proof accepts a short object',
-    file: 'daemon/bucket/objects/bucket.ts',
+    file: 'daemon/bucket/objects/requests.ts',
     find: 'sealed.length !== 1',
     replace: 'false',
     test: ['daemon/bucket/objects/format', 'proof fails'],
@@ -733,23 +733,23 @@ export const MUTANTS: readonly GuardMutant[] = [
   // The store in a bucket.
   {
     name: 'keeper: a content is claimed before the bucket has acknowledged it',
-    file: 'daemon/bucket/keeper/uploads.ts',
-    find: 'await objects.put(content, { ...upload, read, isRepair }, signal);',
-    replace: 'objects.put(content, { ...upload, read, isRepair }, signal).catch(() => {});',
+    file: 'daemon/bucket/objects/headed.ts',
+    find: 'await this.#storage.put(key, body, signal);',
+    replace: 'this.#storage.put(key, body, signal).catch(() => {});',
     test: [BUCKET, 'is claimed only'],
   },
   {
     name: "keeper: the index stands in for the bucket's proof",
     file: 'daemon/bucket/keeper/group-keeper.ts',
     find: 'await objects.confirm(content, signal);',
-    replace: '',
+    replace: '{ head: null };',
     test: [BUCKET, 'has lost is not confirmed'],
   },
   {
     name: 'keeper: an outage of the bucket marks contents away',
-    file: 'daemon/bucket/keeper/review.ts',
-    find: "!(isLoss(error) || isBucketError(error, 'unreadable')) || signal.aborted",
-    replace: 'signal.aborted',
+    file: 'daemon/bucket/keeper/marks.ts',
+    find: '!isUnusable(error) || context.signal.aborted',
+    replace: 'context.signal.aborted',
     test: [BUCKET, 'an outage releases nothing'],
   },
   {
@@ -790,7 +790,7 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'keeper: a store confirms at once after it has taken the bucket',
     file: 'daemon/bucket/keeper/ownership.ts',
-    find: '      this.#beginWait();\n',
+    find: '      this.#beginWait(TAKEN);\n',
     replace: '',
     test: [BUCKET, 'has taken the bucket'],
   },

@@ -1,8 +1,8 @@
 // Contents for tests of the bucket's format, and a bucket in memory.
 import { createCipheriv, hash } from 'node:crypto';
 import * as assert from 'uvu/assert';
-import type { GroupObjects, Upload } from '../../../../daemon/bucket/objects/bucket.ts';
 import type { StoredContent, Trailer } from '../../../../daemon/bucket/objects/format.ts';
+import { type GroupObjects, isFamily } from '../../../../daemon/bucket/objects/group-objects.ts';
 import {
   BucketError,
   type BucketErrorKind,
@@ -10,6 +10,7 @@ import {
   type ListedObject,
   type ObjectStorage,
 } from '../../../../daemon/bucket/objects/storage.ts';
+import type { Upload } from '../../../../daemon/bucket/objects/upload.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
 
 export const MiB = 2 ** 20;
@@ -46,7 +47,7 @@ export async function listAll<T>(rows: AsyncIterable<T>): Promise<T[]> {
 
 /** Returns whether each listed content is complete. */
 export async function completeness(objects: GroupObjects): Promise<boolean[]> {
-  return (await listAll(objects.list())).map(({ isComplete }) => isComplete);
+  return (await listAll(objects.list())).flatMap((listed) => (isFamily(listed) ? [] : listed.completeFormats !== 0));
 }
 
 export async function failsAs(kind: BucketErrorKind, work: Promise<unknown>): Promise<BucketError> {
@@ -60,7 +61,7 @@ export async function failsAs(kind: BucketErrorKind, work: Promise<unknown>): Pr
 
 export class MemoryStorage implements ObjectStorage {
   readonly objects = new Map<string, Buffer>();
-  /** Each request as `PUT 0`, with the object's number. */
+  /** Each request as `PUT 0`, with the object's number, or with `h` for a head, `m` for a marker and `p` for a part. */
   readonly log: string[] = [];
   /** Runs before each request, and may delay it or throw. */
   before: (request: string) => unknown = () => {};
@@ -101,7 +102,7 @@ export class MemoryStorage implements ObjectStorage {
   }
 
   async #begin(operation: string, key: string): Promise<void> {
-    const request = `${operation} ${key.split('.').at(-1)}`.trim();
+    const request = `${operation} ${/\/([mp])-/.exec(key)?.[1] ?? key.split('.').at(-1)}`.trim();
     this.log.push(request);
     await this.before(request);
   }

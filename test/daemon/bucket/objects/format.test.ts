@@ -31,7 +31,7 @@ function empty() {
 
 async function holding(sample: Sample) {
   const world = empty();
-  await world.objects.put(sample.content, sample);
+  await world.objects.segmented.put(sample.content, sample);
   world.storage.log.length = 0;
   return world;
 }
@@ -47,7 +47,7 @@ test('the committed vectors are read by the product and by the plain reader, and
   assert.equal(await bucket.readOwner(), owner);
   assert.equal(readPlainOwner(KEY, storage.objects), { format: 1, ...owner });
   for (const { text, hash } of VECTORS.files) {
-    const { bytes, trailer } = await objects.readWhole({ hash, size: text.length });
+    const { bytes, trailer } = await objects.segmented.readWhole({ hash, size: text.length });
     safety.equal({ text: bytes.toString(), trailer }, { text, trailer: sampleOf(Buffer.from(text)).trailer });
   }
   const plain = readPlainContents(KEY, storage.objects);
@@ -73,8 +73,9 @@ test('the plain reader reads contents that end at and around the boundaries of s
     const sample = sampleOf(LARGE.bytes.subarray(0, size));
     const { storage, objects } = await holding(sample);
     safety.ok(readPlainContents(KEY, storage.objects)[0]!.bytes.equals(sample.bytes), `${size} bytes`);
-    assert.equal(await listAll(objects.list()), [{ ...sample.content, isComplete: true, writtenAtMs: 1 }]);
-    await objects.confirm(sample.content);
+    const objectsSize = [...storage.objects.values()].reduce((sum, { length }) => sum + length, 0);
+    assert.is((await objects.confirm(sample.content)).objectsSize, objectsSize);
+    assert.equal(await listAll(objects.list()), [{ ...sample.content, formats: 1, completeFormats: 1, objectsSize }]);
     await objects.readBack(sample.content);
   }
 });
@@ -87,7 +88,7 @@ test('any range reads the bytes that were stored', async () => {
     fc.asyncProperty(boundary, offset, offset, async (near, ...offsets) => {
       const clamp = (by: number): number => Math.max(0, Math.min(LARGE.content.size, near + by));
       const [start, end] = offsets.map(clamp).sort((a, b) => a - b);
-      return (await objects.read(LARGE.content, start!, end!)).equals(LARGE.bytes.subarray(start, end));
+      return (await objects.segmented.read(LARGE.content, start!, end!)).equals(LARGE.bytes.subarray(start, end));
     }),
   );
 });
@@ -102,23 +103,23 @@ test('any changed byte, and any changed length, is damage', async () => {
   ]);
   for (const changed of [...changes, Buffer.concat([intact, Buffer.alloc(1)])]) {
     storage.objects.set(key, changed);
-    await failsAs('damaged', objects.readWhole(sample.content));
+    await failsAs('damaged', objects.segmented.readWhole(sample.content));
   }
 });
 
 test("an object in the place of another, or of another group's, is damage", async () => {
   const { storage, bucket, objects } = await holding(LARGE);
   storage.objects.set(storage.keyOf(1), storage.objects.get(storage.keyOf(0))!);
-  await failsAs('damaged', objects.read(LARGE.content, 8 * MiB, 8 * MiB + 1));
-  await failsAs('damaged', objects.readBack(LARGE.content));
+  await failsAs('damaged', objects.segmented.read(LARGE.content, 8 * MiB, 8 * MiB + 1));
+  await failsAs('damaged', objects.segmented.readBack(LARGE.content));
 
   const small = sampleOf(noise(10));
   storage.objects.clear();
-  await objects.put(small.content, small);
-  await bucket.group({ ...LAB, createdAtMs: LAB.createdAtMs + 1 }).put(small.content, small);
+  await objects.segmented.put(small.content, small);
+  await bucket.group({ ...LAB, createdAtMs: LAB.createdAtMs + 1 }).segmented.put(small.content, small);
   const [ours, theirs] = storage.objects.keys();
   storage.objects.set(ours!, storage.objects.get(theirs!)!);
-  await failsAs('damaged', objects.confirm(small.content));
+  await failsAs('damaged', objects.segmented.confirm(small.content));
 });
 
 test('the bucket shows no name, hash or content, and no nonce twice', async () => {
@@ -128,7 +129,7 @@ test('the bucket shows no name, hash or content, and no nonce twice', async () =
   for (const secret of ['planted', 'secret plan', '"lab"', 'MTMF', sample.content.hash])
     safety.not.ok(key.includes(secret) || first.includes(secret), secret);
 
-  await objects.put(sample.content, sample);
+  await objects.segmented.put(sample.content, sample);
   const nonces = [first, storage.objects.get(key)!].flatMap((object) =>
     [0, 1, 2, 3].map((segment) => object.toString('hex', sealedSize(segment * SEGMENT_SIZE)).slice(0, 24)),
   );
@@ -138,24 +139,24 @@ test('the bucket shows no name, hash or content, and no nonce twice', async () =
 test('a small content takes one request to store, to read and to prove', async () => {
   const sample = sampleOf(noise(MiB));
   const { storage, objects } = empty();
-  await objects.put(sample.content, sample);
-  await objects.readWhole(sample.content);
-  await objects.confirm(sample.content);
+  await objects.segmented.put(sample.content, sample);
+  await objects.segmented.readWhole(sample.content);
+  await objects.segmented.confirm(sample.content);
   assert.equal(storage.log, ['PUT 0', 'GET 0', 'GET 0']);
 });
 
 test('the last object is not sent while another has failed, and the next upload sends only the rest', async () => {
   const { storage, objects } = empty();
   failAt(storage, { 'PUT 1': OUTAGE });
-  await failsAs('unavailable', objects.put(LARGE.content, LARGE));
+  await failsAs('unavailable', objects.segmented.put(LARGE.content, LARGE));
   safety.equal(storage.log.splice(0), ['LIST', 'PUT 0', 'PUT 1']);
   safety.equal(await completeness(objects), [false]);
 
   failAt(storage, {});
   storage.log.length = 0;
-  await objects.put(LARGE.content, LARGE);
+  await objects.segmented.put(LARGE.content, LARGE);
   assert.equal(storage.log.splice(0), ['LIST', 'PUT 1', 'PUT 2']);
-  await objects.put(LARGE.content, { ...LARGE, isRepair: true });
+  await objects.segmented.put(LARGE.content, { ...LARGE, isRepair: true });
   safety.equal(storage.log, ['PUT 0', 'PUT 1', 'PUT 2']);
 });
 
@@ -163,35 +164,38 @@ test("wrong bytes, or another content's manifest, are never completed", async ()
   const sample = sampleOf(noise(100));
   const other = sampleOf(noise(100, 'other'));
   const { storage, objects } = empty();
-  await failsAs('source', objects.put(sample.content, { ...sample, read: other.read }));
-  await failsAs('source', objects.put(sample.content, other));
-  await failsAs('source', objects.put({ ...sample.content, size: 99 }, sample));
+  await failsAs('source', objects.segmented.put(sample.content, { ...sample, read: other.read }));
+  await failsAs('source', objects.segmented.put(sample.content, other));
+  await failsAs('source', objects.segmented.put({ ...sample.content, size: 99 }, sample));
   safety.is(storage.objects.size, 0);
 });
 
 test('a wrong first object of a piece that spans two is replaced by the next upload', async () => {
   const sample = sampleOf(LARGE.bytes, 16 * MiB);
   const { storage, objects } = empty();
-  await failsAs('source', objects.put(sample.content, { ...sample, read: async (into) => void into.fill(0) }));
+  await failsAs(
+    'source',
+    objects.segmented.put(sample.content, { ...sample, read: async (into) => void into.fill(0) }),
+  );
   failAt(storage, { 'PUT 0': OUTAGE });
-  await failsAs('unavailable', objects.put(sample.content, sample));
+  await failsAs('unavailable', objects.segmented.put(sample.content, sample));
   failAt(storage, {});
-  await objects.put(sample.content, sample);
+  await objects.segmented.put(sample.content, sample);
   safety.ok(readPlainContents(KEY, storage.objects)[0]!.bytes.equals(sample.bytes));
 });
 
 test('proof fails for a missing or short object, but not for one that the listing omits', async () => {
   const { storage, objects } = await holding(LARGE);
   storage.omits = () => true;
-  await objects.confirm(LARGE.content);
+  await objects.segmented.confirm(LARGE.content);
   storage.omits = () => false;
 
   const key = storage.keyOf(1);
   storage.objects.set(key, storage.objects.get(key)!.subarray(1));
   safety.equal(await completeness(objects), [false]);
-  await failsAs('damaged', objects.confirm(LARGE.content));
+  await failsAs('damaged', objects.segmented.confirm(LARGE.content));
   storage.objects.delete(key);
-  await failsAs('missing', objects.confirm(LARGE.content));
+  await failsAs('missing', objects.segmented.confirm(LARGE.content));
 });
 
 test('an object that decrypts at the second attempt is not damaged', async () => {
@@ -199,7 +203,7 @@ test('an object that decrypts at the second attempt is not damaged', async () =>
   const { storage, objects } = await holding(sample);
   const [key, intact] = [...storage.objects][0]!;
   storage.before = () => storage.objects.set(key, storage.log.length === 1 ? noise(intact.length) : intact);
-  await objects.confirm(sample.content);
+  await objects.segmented.confirm(sample.content);
   assert.equal(storage.log, ['GET 0', 'GET 0']);
 });
 
@@ -210,11 +214,11 @@ test('a deletion begins with the last object, and reports an unanswered request 
     await nextTurn();
     if (request !== 'DELETE 2') throw request === 'DELETE 0' ? OUTAGE : unanswered;
   };
-  safety.is(await failsAs('unavailable', objects.delete(LARGE.content)), unanswered);
+  safety.is(await failsAs('unavailable', objects.segmented.delete(LARGE.content)), unanswered);
   safety.equal(storage.log, ['DELETE 2', 'DELETE 0', 'DELETE 1']);
 
   failAt(storage, {});
-  await objects.delete(LARGE.content);
+  await objects.segmented.delete(LARGE.content);
   safety.is(storage.objects.size, 0);
 });
 
@@ -235,8 +239,9 @@ test('the owner is null only if the object is missing, and names a wrong key and
   const owner = { fingerprint: 'f', token: 't' };
   assert.is(await bucket.readOwner(), null);
   await bucket.writeOwner(owner);
+  safety.equal(readPlainOwner(KEY, storage.objects), { format: 2, ...owner }, 'earlier releases refuse it');
   await failsAs('store_key', new Bucket(storage, Buffer.alloc(32)).readOwner());
-  storage.objects.set('owner', sealOwner(KEY, owner, 2));
+  storage.objects.set('owner', sealOwner(KEY, owner, 3));
   await failsAs('later_format', bucket.readOwner());
   failAt(storage, { 'GET owner': OUTAGE });
   await failsAs('unavailable', bucket.readOwner());

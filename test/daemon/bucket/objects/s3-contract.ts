@@ -77,9 +77,9 @@ async function checkContents(client: S3Client, access: BucketAccess): Promise<vo
   const objects = bucket.group(LAB);
   const samples = [0, 100, 8 * MiB + 1].map((size) => sampleOf(noise(size)));
   for (const sample of samples) {
-    await objects.put(sample.content, sample);
+    await objects.segmented.put(sample.content, sample);
     await objects.confirm(sample.content);
-    safety.ok(sample.bytes.equals(await objects.read(sample.content, 0, sample.content.size)));
+    safety.ok(sample.bytes.equals(await objects.segmented.read(sample.content, 0, sample.content.size)));
   }
   assert.equal(await completeness(objects), [true, true, true]);
   assert.equal(
@@ -88,7 +88,7 @@ async function checkContents(client: S3Client, access: BucketAccess): Promise<vo
   );
 
   for (const { content } of samples) {
-    await objects.delete(content);
+    await objects.segmented.delete(content);
     await failsAs('missing', objects.confirm(content));
   }
   safety.equal(await completeness(objects), []);

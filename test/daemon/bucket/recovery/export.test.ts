@@ -46,7 +46,7 @@ class Scene implements Disposable {
     const fields = { ...decodeManifest(sample.trailer.manifest), ...(treeSize > 0 && { treeSize }) };
     const { hash, manifest } = withManifestHash(encodeManifest(fields));
     const trailer = { ...sample.trailer, manifest, ...about };
-    await this.bucket.group(LAB).put({ hash, size: fields.size }, { ...sample, trailer });
+    await this.bucket.group(LAB).segmented.put({ hash, size: fields.size }, { ...sample, trailer });
     return { kind: treeSize > 0 ? 'bundle' : 'file', hash, size: fields.size };
   }
 
@@ -113,7 +113,7 @@ test('a repeated export fetches only new contents, follows renames, and removes 
   await scene.export({ plan: first, old: { kind: 'directory' }, 'old/a': moved, secret: purged });
   writeFileSync(scene.path('lab/mine'), 'mine');
 
-  await scene.bucket.group(LAB).delete(purged as { hash: string; size: number });
+  await scene.bucket.group(LAB).segmented.delete(purged as { hash: string; size: number });
   await scene.export({ plan: await scene.store('second'), before: { ...first, current: false }, old: moved });
   safety.equal(contentOf(scene.path('lab')), { plan: 'second', old: 'moved', mine: 'mine' });
   safety.equal(readdirSync(scene.path('lab/.mt-kept/lab')), [`${first.hash}-00000000`]);
@@ -138,7 +138,7 @@ test('an outage fails the export, which then continues; a lost content is counte
   };
   assert.instance(await scene.export(entries).catch((error: unknown) => error), BucketError);
 
-  await scene.bucket.group(LAB).delete(entries.c as { hash: string; size: number });
+  await scene.bucket.group(LAB).segmented.delete(entries.c as { hash: string; size: number });
   const { missing, groups } = await scene.export(entries);
   safety.equal([missing, groups[0]!.missing, contentOf(scene.path('lab'))], [1, 1, { a: 'a', b: 'b' }]);
 });
@@ -168,7 +168,7 @@ test('a repeated export keeps an unlisted file that the bucket has forgotten, an
   const listed = await scene.store('listed', { path: 'listed' });
   await scene.export({});
 
-  await scene.bucket.group(LAB).delete(forgotten as { hash: string; size: number });
+  await scene.bucket.group(LAB).segmented.delete(forgotten as { hash: string; size: number });
   await scene.export({ listed });
   await scene.export({ listed });
   safety.equal(Object.values(contentOf(scene.path('+unlisted/lab'))), ['only copy']);

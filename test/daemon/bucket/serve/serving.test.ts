@@ -4,7 +4,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hexOf } from '../../../../daemon/base/system/hex.ts';
 import { Bucket } from '../../../../daemon/bucket/objects/bucket.ts';
-import type { StoredContent } from '../../../../daemon/bucket/objects/format.ts';
+import { SEGMENTED } from '../../../../daemon/bucket/objects/format.ts';
+import type { LocatedContent } from '../../../../daemon/bucket/objects/group-objects.ts';
 import { BucketError, isLoss } from '../../../../daemon/bucket/objects/storage.ts';
 import { BucketReads } from '../../../../daemon/bucket/serve/bucket-reads.ts';
 import { ReadCache } from '../../../../daemon/bucket/serve/read-cache.ts';
@@ -22,7 +23,7 @@ const LARGE = noise(8 * MiB + 70_000);
 
 class Store {
   readonly storage = new MemoryStorage();
-  readonly held = new Map<string, StoredContent>();
+  readonly held = new Map<string, LocatedContent>();
   readonly errors: unknown[] = [];
   readonly #objects = new Bucket(this.storage, Buffer.alloc(32)).group(LAB);
   readonly #reads = new BucketReads();
@@ -36,10 +37,10 @@ class Store {
   /** Publishes a file that only the bucket has. */
   async add(name: string, bytes: Buffer): Promise<WantedContent> {
     const sample = sampleOf(bytes, 65_536);
-    await this.#objects.put(sample.content, sample);
+    await this.#objects.segmented.put(sample.content, sample);
     const wanted = this.#daemon.sync(name, bytes);
     this.#daemon.folder.contents.clear();
-    this.held.set(wanted.hash, sample.content);
+    this.held.set(wanted.hash, { ...sample.content, format: SEGMENTED });
     this.storage.log.length = 0;
     return wanted;
   }

@@ -37,7 +37,7 @@ function slowTest(title: string, body: (scene: Scene) => Promise<void>): void {
     const storage = new MemoryStorage();
     const objects = new Bucket(storage, Buffer.alloc(32)).group(LAB);
     const sample = sampleOf(CONTENT, 65_536);
-    await objects.put(sample.content, sample);
+    await objects.segmented.put(sample.content, sample);
     const wanted = store.sync('large', CONTENT);
     store.folder.contents.clear();
     const reads = new BucketReads();

@@ -4,7 +4,7 @@ import { hash as digest } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { LogPorts } from '../../../../codec/control/bucket.ts';
-import { type PlainContent, readPlainContents } from '../../../daemon/bucket/objects/plain-reader.ts';
+import { type PlainContent, readPlainContent, readPlainHead } from '../../../daemon/bucket/objects/plain-reader.ts';
 import { type S3Fault, S3Server, STORE_KEY } from '../../../harness/s3-server.ts';
 import type { Computer } from './computer.ts';
 import { GROUP } from './group.ts';
@@ -12,6 +12,7 @@ import type { World } from './world.ts';
 
 /** Room for one large file, so that a second is streamed, and an edit has no basis. */
 const CACHE_SIZE = 1.5 * 2 ** 20;
+const KEY = Buffer.from(STORE_KEY, 'hex');
 const SLOW_DOWN = { status: 503, code: 'SlowDown' };
 const FAULTS: readonly S3Fault[] = [SLOW_DOWN, 'lose', { status: 403, code: 'AccessDenied' }, 'cut', 'drop'];
 
@@ -21,8 +22,8 @@ export class StoreBucket {
   faultCount = 0;
   readonly #world: World;
   readonly #store: Computer;
-  /** By the key of its object, of which a story's content has only one. */
-  readonly #mirrored = new Map<string, { object: Buffer; content: PlainContent; sha1: string }>();
+  /** By the key of its head, or of its only object in format 1. */
+  readonly #mirrored = new Map<string, { object: Buffer; keys: string[]; content: PlainContent; sha1: string }>();
 
   private constructor(world: World, store: Computer, s3: S3Server, logPorts: LogPorts) {
     this.#world = world;
@@ -35,11 +36,12 @@ export class StoreBucket {
       former_directory: null,
       logPorts,
     };
-    s3.fault = ({ operation }) => {
+    s3.fault = ({ operation, key }) => {
       if (this.faultCount === 0) return null;
       this.faultCount--;
-      // After an unanswered DELETE, the store waits for longer than a story does.
-      return operation === 'DELETE' ? SLOW_DOWN : FAULTS[this.faultCount % FAULTS.length];
+      // After an unanswered DELETE, or PUT in a family, the store waits for longer than a story does.
+      const isInFamily = operation === 'PUT' && (key.includes('/parts/') || this.#hasMarker(key));
+      return operation === 'DELETE' || isInFamily ? SLOW_DOWN : FAULTS[this.faultCount % FAULTS.length];
     };
   }
 
@@ -65,19 +67,35 @@ export class StoreBucket {
   mirror(): void {
     const { objects } = this.s3;
     for (const key of this.#mirrored.keys()) {
-      if (objects.has(key)) continue;
+      if (this.#mirrored.get(key)!.keys.every((needed) => objects.has(needed))) continue;
       rmSync(this.#store.at(this.pathOf(key)), { recursive: true });
       this.#mirrored.delete(key);
     }
     for (const [key, object] of objects)
-      if (/\.\d+$/.test(key) && this.#mirrored.get(key)?.object !== object) this.#add(key, object);
+      if (/\.[0h]$/.test(key) && this.#mirrored.get(key)?.object !== object) this.#add(key, object);
+    this.#requireNoStrayPart();
+  }
+
+  /** A family's last marker is deleted after its parts. A part without one would be out of every purge's reach. */
+  #requireNoStrayPart(): void {
+    const keys = [...this.s3.objects.keys()];
+    const families = new Set(keys.filter((key) => key.includes('/m-')).map(dirname));
+    const stray = keys.find((key) => key.includes('/p-') && !families.has(dirname(key)));
+    if (stray) this.#world.report('leaked', `${stray} belongs to no content`);
+  }
+
+  #hasMarker(headKey: string): boolean {
+    return this.s3.objects.keys().some((key) => key.endsWith(`/m-${headKey.slice(-98, -2)}`));
   }
 
   #add(key: string, object: Buffer): void {
-    const content = readPlainContents(Buffer.from(STORE_KEY, 'hex'), new Map([[key, object]]))[0]!;
-    this.#mirrored.set(key, { object, content, sha1: digest('sha1', content.bytes) });
-    if (object.includes('content ') || object.includes(`"${GROUP}"`))
-      this.#world.report('leaked', `${key} is readable`);
+    const { objects } = this.s3;
+    const content = readPlainContent(KEY, objects, key);
+    if (content === null) return;
+    const keys = [key, ...(key.endsWith('.h') ? readPlainHead(KEY, key, object).partKeys : [])];
+    this.#mirrored.set(key, { object, keys, content, sha1: digest('sha1', content.bytes) });
+    const isReadable = (sealed: Buffer): boolean => sealed.includes('content ') || sealed.includes(`"${GROUP}"`);
+    if (keys.some((own) => isReadable(objects.get(own)!))) this.#world.report('leaked', `${key} is readable`);
 
     for (const [name, bytes] of content.files ?? [['file', content.bytes]]) {
       const path = this.#store.at(`${this.pathOf(key)}/${name}`);
