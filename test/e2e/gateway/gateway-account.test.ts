@@ -219,6 +219,8 @@ runSideBySide('the account at the gateway', [
         'join_group',
         'purge',
         'preview_purge',
+        'purge_versions',
+        'preview_purge_versions',
         'extend_link',
         'set_link_hidden',
         'delete_leftover',

@@ -227,6 +227,17 @@ test('only a recorded gateway uploads for it, since a made-up manifest would nam
   ok(make(older, 'reads', { path: '', write: false }));
 });
 
+test('the earlier versions of a file that it has just emptied are not purged, since its content may follow', () => {
+  const { world, ann } = team();
+  send(world, 'a', '');
+  ann.pull();
+  const expect = { revision: ann.at('top/pub/a')!.revision, versions: 1 };
+  const request = { ...G, path: 'top/pub/a', keep: 0, expect, items: [], file_classes: [] };
+  refused(world.run('ann', 'purge_versions', request), 'NEEDS_ATTENTION');
+  world.at += 120_000;
+  ok(world.run('ann', 'purge_versions', request));
+});
+
 test("its edits are its user's, with versions, the Trash and conditions", () => {
   const { world, ann } = team();
   const sub = ann.at('top/pub/sub')!.id;

@@ -1,7 +1,7 @@
 // Purging the earlier versions of a file that stays.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RETIRED_PER_FILE_MAX } from '../../../../../cluster/state/base/limits.ts';
+import { JOB_ROWS_PER_COMMAND, RETIRED_PER_FILE_MAX } from '../../../../../cluster/state/base/limits.ts';
 import { locateFile } from '../../../../../cluster/state/queries/locating.ts';
 import { checkPurged } from '../../../../../cluster/state/queries/purge-plan.ts';
 import { listDifferences } from '../../../../../cluster/state/queries/timeline-queries.ts';
@@ -151,6 +151,24 @@ test('a purge is refused if the file or its snapshots have changed since the pre
   ok(world.run('ann', 'remove_snapshot', { ...G, name: 's' }));
   refused(world.run('ann', 'purge_versions', withSnapshot), 'VERSION_CONFLICT');
   safety.equal(versionsOf('f'), [4, 3, 2, 1]);
+});
+
+test('a purge is refused while a removed snapshot still pins a version', () => {
+  const { world, ann, save, requestFor, purge, verdictOf } = team();
+  const others = Array.from({ length: JOB_ROWS_PER_COMMAND }, (_, index) => `other ${index}`);
+  const batches = [others.slice(0, others.length / 2), others.slice(others.length / 2)];
+  for (const paths of batches) ann.commit(paths.map((path) => ann.mkdir(path)));
+  save('f', 'secret');
+  ok(world.run('ann', 'create_snapshot', { ...G, name: 's' }));
+  for (const paths of batches) ann.commit(paths.map((path) => ann.remove(path)));
+  save('f', 'clean');
+  const request = { ...requestFor('f'), expect: { ...requestFor('f').expect, versions: 1 } };
+
+  ok(world.run('ann', 'remove_snapshot', { ...G, name: 's' }));
+  refused(world.run('ann', 'purge_versions', request), 'NEEDS_ATTENTION');
+  world.finishJobs();
+  purge('f');
+  safety.ok(verdictOf('f', 'secret').purged);
 });
 
 test('a save that was begun before the purge is published after it', () => {
