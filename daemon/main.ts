@@ -12,6 +12,7 @@ import { stopOnQuit } from '../codec/service/typed-lines.ts';
 import { printVersion } from '../codec/system/base/build.ts';
 import { ownServerDir } from '../codec/system/base/default-paths.ts';
 import { shellWord } from '../codec/system/base/shell-word.ts';
+import { followAddressChanges } from '../codec/system/network/interfaces.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { exitWithoutThreads } from '../codec/system/process/libc.ts';
 import { printAnswer } from '../codec/system/process/output.ts';
@@ -55,6 +56,7 @@ async function run(args: DaemonArguments): Promise<void> {
   process.env.UV_THREADPOOL_SIZE ??= String(DAEMON_POOL_THREADS);
   process.once('exit', (code) => hasNetworkCall() && exitWithoutThreads(code));
   returnMemoryWhenIdle();
+  followAddressChanges();
   const log = createLog(args.logLevel, {}, logFileIn(args.dataDir));
   const fatal = exitOnUncaught(log, 'mt-peerd cannot go on');
   holdYoungGeneration();

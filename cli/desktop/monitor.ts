@@ -18,7 +18,8 @@ import type { MenuAction } from './icon/messages.ts';
 import { StatusIcon } from './icon/status-icon.ts';
 import { iconViewOf } from './menu.ts';
 import { Notices } from './notices.ts';
-import { observeDaemon, undecidedGroups } from './observe.ts';
+import { observeDaemon, observeTopFolder, undecidedGroups } from './observe.ts';
+import { OverviewWatch } from './overview-watch.ts';
 import { RestartBackoff } from './restarts.ts';
 import { ServerWatch } from './server-watch.ts';
 import { SignOnWatch } from './sign-on-watch.ts';
@@ -48,8 +49,9 @@ export class Monitor {
     },
   );
   readonly #restarts = new RestartBackoff();
-  readonly #rpc: DaemonRpc = (method, params) =>
-    this.#options.daemon.rpc(method, params, { signal: this.#closed.signal });
+  readonly #rpc: DaemonRpc = (method, params, options) =>
+    this.#options.daemon.rpc(method, params, { ...options, signal: this.#closed.signal });
+  readonly #overview = new OverviewWatch(this.#rpc, () => this.#pollNow());
   readonly #server: ServerWatch;
   readonly #signOn: SignOnWatch;
   readonly #running: Promise<void>;
@@ -87,25 +89,35 @@ export class Monitor {
         this.#pollNow = resolve;
         void sleep(POLL_MS, undefined, { ref: false }).then(resolve);
       });
-      const observation = await observeDaemon(this.#rpc).catch(nullOn('INTERRUPTED'));
+      const isUnchanged = this.#overview.beginPoll();
+      const observation = await observeDaemon(this.#rpc, { isUnchanged }).catch(nullOn('INTERRUPTED'));
       if (observation === null || this.#closed.signal.aborted) return;
       const isSetUp = await notices.isSetUp(observation);
       const reminder = await this.#signOn.check(observation, this.#awayAtMs);
       const signOnUrl = this.#signOn.due?.url ?? undefined;
+      const top = await observeTopFolder(this.#rpc, observation);
       // Before set-up, the icon shows that there is no folder yet.
-      this.#show(isSetUp ? observation : [], await undecidedGroups(this.#rpc, observation));
+      this.#show(isSetUp ? observation : [], undecidedGroups(top));
       if (reminder !== null) this.#icon.warn(reminder, signOnUrl);
       for (const text of isSetUp ? notices.stalls(observation, this.#awayAtMs) : [])
         this.#icon.warn(text, observation === 'lapsed' ? signOnUrl : undefined);
       if (this.#awayAtMs !== null) this.#server.repeatSince(this.#awayAtMs);
       this.#awayAtMs = null;
       if (typeof observation !== 'string') void this.#checkServer();
-      if (isSetUp) for (const text of await notices.takeDue(observation)) this.#icon.notify(text);
+      for (const text of notices.takeLocal(observation, top)) this.#icon.notify(text);
+      if (!isUnchanged) await this.#notifyRemote(notices, observation);
       if (observation === 'not_running') void this.#restartIfCrashed().catch(() => {});
       else this.#hasSeenDaemon = true;
       if (foldersOf(observation).some(({ status }) => status !== 'offline')) void this.#refreshUpdate();
       await next;
     }
+  }
+
+  /** Sends the notifications that only the trackers know of. */
+  async #notifyRemote(notices: Notices, observation: Observation): Promise<void> {
+    const taken = typeof observation === 'string' ? null : await notices.takeRemote(observation);
+    if (!taken?.isComplete) this.#overview.onIncomplete();
+    for (const text of taken?.due ?? []) this.#icon.notify(text);
   }
 
   #show(observation: Observation, undecided: readonly string[]): void {

@@ -4,6 +4,8 @@
 import { existsSync } from 'node:fs';
 import * as v from 'valibot';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
+import type { TopFolderStatus } from '../../codec/control/top-folder-api.ts';
+import { isMtError } from '../../codec/errors.ts';
 import { startRecordsDir } from '../../codec/system/base/default-paths.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
 import { type DaemonRpc, largeDeletions, ownSuspendedLinks } from '../client/folders.ts';
@@ -55,18 +57,32 @@ export class Notices {
     return due;
   }
 
-  /** Returns the due notifications other than stalls. */
-  async takeDue(observation: Observation): Promise<string[]> {
-    if (typeof observation === 'string') return [];
-    const arrivals = await this.#newArrivals();
-    const ofPeople = await Promise.all([
-      this.#newRequests(),
-      this.#groupChanges(observation),
-      this.#newDeletions(),
-      this.#newDeliveries(),
-      this.#newSuspensions(),
+  /** Returns the due notifications that the daemon knows of by itself, other than stalls. */
+  takeLocal(observation: Observation, top: TopFolderStatus | null): string[] {
+    return typeof observation === 'string' ? [] : [...this.#newConflicts(observation), ...this.#newArrivals(top)];
+  }
+
+  /**
+   * Queries the trackers, and returns the notifications that are due. The tracker's `watch_overview` must cover each
+   * of these queries.
+   * @returns `isComplete` false if a query has failed, and may succeed later.
+   */
+  async takeRemote(folders: readonly FolderRow[]): Promise<{ due: string[]; isComplete: boolean }> {
+    let isComplete = true;
+    const rpc: DaemonRpc = (method, params) =>
+      this.#rpc(method, params).catch((error: unknown) => {
+        // A guest has no links.
+        if (!isMtError(error, 'FORBIDDEN')) isComplete = false;
+        throw error;
+      });
+    const due = await Promise.all([
+      this.#newRequests(rpc),
+      this.#groupChanges(rpc, folders),
+      this.#newDeletions(rpc),
+      this.#newDeliveries(rpc),
+      this.#newSuspensions(rpc),
     ]);
-    return [...this.#newConflicts(observation), ...ofPeople.flat(), ...arrivals];
+    return { due: due.flat(), isComplete };
   }
 
   /** Reports whether this computer has been set up. Before that, a missing daemon or login is not a stall. */
@@ -91,8 +107,8 @@ export class Notices {
       .map(({ group_id }) => `${group_id}: Two people changed the same file. Both versions are kept.`);
   }
 
-  async #groupChanges(folders: readonly FolderRow[]): Promise<string[]> {
-    const listed = await this.#rpc('list_own_groups', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
+  async #groupChanges(rpc: DaemonRpc, folders: readonly FolderRow[]): Promise<string[]> {
+    const listed = await rpc('list_own_groups', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
     if (listed === null) return [];
     return [
       ...takeAdditions(this.#additions, listed.groups, Date.now()),
@@ -100,31 +116,30 @@ export class Notices {
     ];
   }
 
-  async #newArrivals(): Promise<string[]> {
-    const top = await this.#rpc('show_top_folder', {}).catch(() => null);
+  #newArrivals(top: TopFolderStatus | null): string[] {
     if (top === null) return [];
     const { due, announced } = arrivalNotices(top, this.#arrivals.items);
     this.#arrivals.save(announced);
     return due;
   }
 
-  async #newDeletions(): Promise<string[]> {
-    return takeDeletions(this.#deletions, await largeDeletions(this.#rpc).catch(() => []));
+  async #newDeletions(rpc: DaemonRpc): Promise<string[]> {
+    return takeDeletions(this.#deletions, await largeDeletions(rpc).catch(() => []));
   }
 
-  async #newDeliveries(): Promise<string[]> {
-    const listed = await this.#rpc('list_deliveries', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
+  async #newDeliveries(rpc: DaemonRpc): Promise<string[]> {
+    const listed = await rpc('list_deliveries', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
     return takeDeliveries(this.#deliveries, listed?.deliveries ?? []);
   }
 
-  async #newSuspensions(): Promise<string[]> {
-    const links = await ownSuspendedLinks(this.#rpc).catch(() => null);
+  async #newSuspensions(rpc: DaemonRpc): Promise<string[]> {
+    const links = await ownSuspendedLinks(rpc).catch(() => null);
     return links === null ? [] : takeSuspensions(this.#suspensions, links);
   }
 
-  async #newRequests(): Promise<string[]> {
+  async #newRequests(rpc: DaemonRpc): Promise<string[]> {
     const before = this.#requests;
-    const listed = await this.#rpc('list_requests', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
+    const listed = await rpc('list_requests', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
     this.#requests =
       listed?.requests.map(
         ({ user_id, display_name, group_id }) => `${nameWithId(user_id, display_name)} asks to join ${group_id}.`,

@@ -1,4 +1,4 @@
-// The event streams from trackers to daemons: for one file, and for a session. Part of codec/tracker/tracker-rpc.ts.
+// The event streams from trackers to daemons: for a file, a session and the status icon. Part of tracker-rpc.ts.
 import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, rowsOf, sha256Schema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
@@ -12,6 +12,9 @@ export const versionSelectorFields = {
   version: v.optional(countSchema),
   manifest_hash: v.optional(sha256Schema),
 };
+
+/** How often a tracker checks for `watch_overview`. It is shorter than the status icon's pause between two polls. */
+export const OVERVIEW_CHECK_MS = 9_000;
 
 /** The RPC methods by which trackers stream events to daemons. */
 export const eventMethods = {
@@ -61,4 +64,10 @@ export const eventMethods = {
       calls: v.optional(v.array(callSchema)),
     }),
   },
+  /**
+   * Sends an event at once, and within OVERVIEW_CHECK_MS of any change in the responses to `list_own_groups`,
+   * `list_own_requests`, `list_large_deletions`, `list_deliveries` and `list_suspended_links`, or in the senders of a
+   * group in which this daemon has a folder.
+   */
+  watch_overview: { ...query({}, {}), event: v.strictObject({}) },
 } as const satisfies Api;

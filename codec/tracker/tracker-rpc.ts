@@ -317,6 +317,12 @@ export const trackerApi = {
     },
   ),
 
+  /**
+   * The short form of a heartbeat that equals the connection's last one, which named no download and no shortfall.
+   * `now` is null if the response would differ too, or if there was no such heartbeat. The daemon then sends it in full.
+   */
+  repeat_heartbeat: method({}, { now: v.nullable(countSchema) }),
+
   /** A planned stop: marks the daemon offline without waiting for its lease to expire. Ignored for an earlier epoch. */
   goodbye: query({ epoch: countSchema }, {}),
 

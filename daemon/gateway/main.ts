@@ -6,6 +6,7 @@ import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/life
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';
 import { reportToSupervisor } from '../../codec/service/supervised.ts';
+import { followAddressChanges } from '../../codec/system/network/interfaces.ts';
 import { PackageDirectory, requireIntactPackages } from '../../codec/system/packages/package-directory.ts';
 import { returnMemoryWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { printAnswer } from '../../codec/system/process/output.ts';
@@ -43,6 +44,7 @@ async function main(): Promise<void> {
 
 async function run(args: GatewayArguments, packages: PackageDirectory | null): Promise<void> {
   returnMemoryWhenIdle();
+  followAddressChanges();
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'the gateway cannot go on');
   const gateway = await startGateway(args, packages, log);

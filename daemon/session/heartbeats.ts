@@ -2,15 +2,18 @@
 // serve. In a large cluster, a daemon with nothing to report sends them at the pace that the trackers name.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { type Address, rowsThatFit } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { hasOwnTracker } from '../../codec/system/network/own-server.ts';
 import { boundedPace } from '../../codec/tracker/pace.ts';
 import type { Lan } from '../../codec/tracker/reach.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { nextTick, timerDelayMs } from '../base/system/ticks.ts';
 import type { Downloads } from '../network/flow/ports.ts';
 import type { LocalAddresses } from '../network/peer/nat/local-addresses.ts';
-import type { TrackerClient } from '../network/trackers/client.ts';
+import type { CallSettings, TrackerClient } from '../network/trackers/client.ts';
 import type { Shares } from '../transfers/shares/registry.ts';
 
 const BEAT_SOON_MS = 300;
@@ -19,6 +22,9 @@ const BEAT_SOON_MS = 300;
 export interface Clone {
   readonly address: Address | null;
 }
+
+type Content = Omit<Params<TrackerApi, 'heartbeat'>, 'session'>;
+type Response = Result<TrackerApi, 'heartbeat'>;
 
 export interface HeartbeatDeps {
   readonly client: TrackerClient;
@@ -40,6 +46,8 @@ export class Heartbeats {
   #pace = 1;
   /** Whether the last heartbeat named a download or a shortfall, whose end the trackers must learn. */
   #hadPieces = false;
+  /** The last heartbeat and its response, while the tracker remembers them too. */
+  #last: { readonly content: Content; readonly response: Response } | null = null;
 
   /**
    * @param wait waits for the end of an interval. By default, heartbeats share their wake-ups with the other timers.
@@ -78,7 +86,7 @@ export class Heartbeats {
     const content = this.#content(epoch);
     this.#pace = 1;
     this.#hadPieces = content.downloads.length > 0 || content.shortfalls !== undefined;
-    const response = await client.read('heartbeat', content, options);
+    const response = await this.#send(content, options);
     const { online, now, seen, tunnel, superseded, superseded_by = null, pace = 1 } = response;
     this.#pace = boundedPace(pace);
     client.setPace(this.#pace);
@@ -89,12 +97,30 @@ export class Heartbeats {
     return superseded ? { address: superseded_by } : 'offline';
   }
 
+  /** Sends a heartbeat, in the short form if it equals the last one. That is most of an idle daemon's traffic. */
+  async #send(content: Content, options: CallSettings): Promise<Response> {
+    const { client } = this.#deps;
+    const last = this.#last;
+    this.#last = null;
+    if (last && isDeepStrictEqual(content, last.content)) {
+      const { now } = await client.read('repeat_heartbeat', {}, options);
+      if (now !== null) {
+        this.#last = last;
+        return { ...last.response, now };
+      }
+    }
+
+    const response = await client.read('heartbeat', content, options);
+    if (!this.#hadPieces) this.#last = { content, response };
+    return response;
+  }
+
   #hasPieces(): boolean {
     const { shares, dataPlane } = this.#deps;
     return dataPlane.partials().length > 0 || shares.shortfalls().length > 0;
   }
 
-  #content(epoch: number) {
+  #content(epoch: number): Content {
     const { shares, dataPlane, localAddresses, portCheck } = this.#deps;
     const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
     const server = hasOwnTracker(process.env) && { is_server: true as const };

@@ -119,6 +119,11 @@ export class Session {
     return this.#current?.token ?? null;
   }
 
+  /** Aborts when the current session ends or is replaced. */
+  get signal(): AbortSignal {
+    return this.#run.signal;
+  }
+
   /** The daemon to which the trackers send this one's peers, as of the last heartbeat; null if there is none. */
   get clone(): Clone | null {
     return this.#clone;

@@ -92,6 +92,7 @@ function withDefaults(handlers: Partial<Handlers<TrackerApi>>, requests: Request
   const all: Record<string, unknown> = {
     register_client: () => ({ client_id: (++clients).toString(16).padStart(32, '0') }),
     tracker_status: () => ({ trackers: [], leader: null }),
+    repeat_heartbeat: () => ({ now: null }),
     report_copies: (report: Report, context: unknown) => reportSingly(handlers, report, context),
     ...handlers,
   };

@@ -7,17 +7,16 @@
 
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { unwatchFile, watchFile } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { stateDir } from '../../../codec/system/base/default-paths.ts';
 import { thisProgram } from '../../../codec/system/desktop/autostart.ts';
 import { tryLock } from '../../../codec/system/files/process-lock.ts';
 import { driveFile, readDrivePath, readReport, writeReport } from './records.ts';
+import { watchSetting } from './watch-setting.ts';
 
 /** A drive that was mounted returns after the shortest pause. Only one that cannot be mounted waits longer. */
 const BACKOFF = { minMs: 500, maxMs: 60_000 };
-const SETTING_CHECK_MS = 500;
 /** A serving process that has not unmounted by then is killed. */
 const UNMOUNT_MS_MAX = 5_000;
 /** A status holds the lock for a moment, so a single failed attempt does not show that another supervisor runs. */
@@ -33,7 +32,7 @@ export async function superviseDrive(socket: string, signal: AbortSignal): Promi
   const changed = new AbortController();
   const checkSetting = (): void => void (readDrivePath(socket) !== path && changed.abort());
   const end = AbortSignal.any([signal, changed.signal]);
-  watchFile(driveFile(socket, 'json'), { interval: SETTING_CHECK_MS }, checkSetting);
+  using _watch = watchSetting(driveFile(socket, 'json'), checkSetting);
   checkSetting();
 
   writeReport(socket, null);
@@ -45,7 +44,6 @@ export async function superviseDrive(socket: string, signal: AbortSignal): Promi
     await sleep(backoffMs(BACKOFF, failureCount), null, { signal: end }).catch(() => {});
   }
   writeReport(socket, null);
-  unwatchFile(driveFile(socket, 'json'));
 }
 
 /** Starts a supervisor that outlives this process. */

@@ -26,7 +26,7 @@ import type { Channels } from '../transport/channels.ts';
 const SAVE_AGAIN_MS_MIN = 500;
 
 /** A tracker that is alone and idle sends no heartbeat and needs no election, so one timer serves this many ticks. */
-const IDLE_TICKS_AT_ONCE = 25;
+const IDLE_TICKS_AT_ONCE = 50;
 /** The ticks without other work after which a tracker counts as idle. */
 const IDLE_AFTER_TICKS = 5;
 
@@ -218,6 +218,11 @@ export class Driver {
   wake(): void {
     this.#idleTicks = 0;
     if (this.#ticksPerPeriod > 1) this.#setPeriod(1);
+    this.#schedule();
+  }
+
+  /** As `wake`, for a read. A tracker that is alone answers it in that step, and needs no ticks for it afterwards. */
+  wakeForRead(): void {
     this.#schedule();
   }
 

@@ -149,7 +149,7 @@ export class RaftEngine implements Engine, DriverHost {
 
   readBarrier(timeoutMs: number): Promise<void> {
     const passed = this.#reads.add(timeoutMs);
-    this.driver.wake();
+    this.driver.wakeForRead();
     return passed;
   }
 

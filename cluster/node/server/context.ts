@@ -81,6 +81,8 @@ export interface Sender {
   readonly trackerHost: string;
   /** Slows the connection's keepalives to the pace assigned to its daemon. */
   readonly setPace: (pace: number) => void;
+  /** Serves `repeat_heartbeat`. It is null unless the connection's last heartbeat can be repeated. */
+  readonly lastHeartbeat: { repeat: ((context: ServerContext) => Promise<{ now: number | null }>) | null };
 }
 
 /** The sender of one request, with the request's session, id and deadline. It is the actor of queries and commands. */

@@ -40,6 +40,7 @@ import { storeHandlers } from './store.ts';
 import { treeHandlers } from './tree.ts';
 import { withUserNames } from './typed-names.ts';
 import { watchFile } from './watch-file.ts';
+import { watchOverview } from './watch-overview.ts';
 import { watchSession } from './watch-session.ts';
 
 const HANDLERS = {
@@ -62,6 +63,7 @@ const HANDLERS = {
   call_peer: callPeer,
   locate_batch: locateBatch,
   watch_file: watchFile,
+  watch_overview: watchOverview,
   watch_session: watchSession,
 } as HandlerTable;
 
@@ -126,6 +128,7 @@ export class DaemonServer {
         seen,
         trackerHost,
         setPace: (pace) => connection.slowKeepAlive(pace),
+        lastHeartbeat: { repeat: null },
       }),
       hello: hello(),
       helloSchema: daemonHelloSchema,

@@ -15,7 +15,7 @@ import type { Caller, ServerContext } from './context.ts';
 // biome-ignore format: one row for each subject
 const GUEST_READS = [
   'password_status', 'second_factor_status', 'check_password', 'operator_role', 'list_sessions', 'sso_status',
-  'heartbeat', 'goodbye', 'dial_back', 'watch_session', 'watch_tree', 'watch_file',
+  'heartbeat', 'goodbye', 'dial_back', 'watch_session', 'watch_tree', 'watch_file', 'watch_overview',
   'list_groups', 'list_own_groups', 'list_own_requests', 'list_members', 'list_colleagues', 'find_display_name',
   'list_computers', 'list_devices', 'list_only_copies', 'list_last_copies', 'list_only_here', 'overview',
   'list_own_copies',

@@ -2,8 +2,7 @@
 // cluster/state/queries/queries.ts computes the results and checks access; this file signs the tickets.
 
 import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/auth/ticket.ts';
-import { rowsThatFit } from '../../../codec/ids.ts';
-import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_TTL_MS } from '../../../codec/limits.ts';
+import { TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import { type Columns, packColumns, toColumns, toRows } from '../../../codec/wire/columns.ts';
@@ -11,7 +10,6 @@ import type { OnlyDeclaredFields } from '../../../codec/wire/rpc-types.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { signOnOfferOf } from '../../state/access/sign-on.ts';
 import type { Actor } from '../../state/log/types.ts';
-import { requireSessionInfo, sessionInfo } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
 import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queries/computer-queries.ts';
 import type { DamagedIn } from '../../state/queries/copy-queries.ts';
@@ -47,10 +45,10 @@ import { history, listVersions } from '../../state/queries/version-queries.ts';
 import { listLocks } from '../../state/rules/files/locks.ts';
 import { previewPurge } from '../../state/rules/groups/purge.ts';
 import { previewVersionPurge } from '../../state/rules/groups/version-purge.ts';
-import { siteOf } from '../presence/sites.ts';
 import { browseHandlers } from './browse.ts';
 import { lossViewer } from './console.ts';
 import type { Handler, HandlerTable, ServerContext } from './context.ts';
+import { heartbeat, repeatHeartbeat } from './heartbeat.ts';
 import { afterBarrier, type QueryHandler, reading, readingWithDamage, readingWithTime } from './query-handlers.ts';
 import { withReach } from './with-reach.ts';
 
@@ -127,33 +125,6 @@ export function ticketPeriod({ medianClock }: ServerContext): Pick<Ticket, 'not_
   return { not_before: nowMs - CLOCK_SKEW_MS, expires_at: nowMs + TICKET_TTL_MS };
 }
 
-/**
- * Renews a daemon's lease. Only an unknown session needs a read barrier: a restarted tracker has a stale state, and its
- * response would log the daemon out permanently.
- */
-const heartbeat: Handler<'heartbeat'> = async (context, caller, params) => {
-  const { session, epoch, downloads, shortfalls = [], reach, lan } = params;
-  if (!sessionInfo(context.state(), caller)) await context.engine.readBarrier(caller.timeoutMs);
-  const info = requireSessionInfo(context.state(), caller);
-  // This tracker may be behind by a moment: a session of a later epoch than it knows is kept alive as well.
-  const online = epoch > info.epoch || (info.online && epoch === info.epoch);
-  const details = {
-    downloads: rowsThatFit(downloads, PARTIALS_MAX),
-    shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX),
-  };
-  const { pace } = context.leases;
-  caller.setPace(pace);
-  if (online) context.leases.heartbeat(session, epoch, details, performance.now(), pace);
-  const response = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };
-  if (!reach) return response;
-  const site = siteOf(caller.remote, [info.address, ...reach.addresses], lan);
-  if (online) context.reaches.heartbeat(session, reach, performance.now(), site, lan);
-  const isSuperseded = info.online && epoch < info.epoch;
-  const ofServer = context.server && { tunnel: context.server.hasTunnel ? context.state().gateway.url : null };
-  const ofClone = isSuperseded && { superseded: true as const, superseded_by: info.address };
-  return { ...response, ...ofServer, ...ofClone, seen: caller.seen };
-};
-
 const handlers = {
   ...browseHandlers,
   find_entry: readingWithDamage(findEntry),
@@ -214,6 +185,7 @@ const handlers = {
     return { manifest: Uint8Array.from(state.manifests.of(file)) };
   }),
   heartbeat,
+  repeat_heartbeat: repeatHeartbeat,
   tracker_status: (context) => context.clusterStatus(),
 } satisfies Partial<HandlerTable>;
 

@@ -12,6 +12,7 @@ import { ipv6Groups } from '../../subnets.ts';
 import { MINUTE_MS } from '../../time.ts';
 import { type Lan, ROUTER_ID_LENGTH } from '../../tracker/reach.ts';
 import { SYSTEM } from '../base/kind.ts';
+import { subscribeToAddressChanges } from './address-changes.ts';
 import { type Route, readRoutes, readRoutesNow } from './routes.ts';
 import { readDefaultSource, readTransientHosts } from './source-address.ts';
 
@@ -121,11 +122,22 @@ const cached = {
   routed: Promise.resolve(),
 };
 
+/** Tells whether the interfaces may have changed since its last call. Without the system's reports they always may. */
+let mayHaveChanged = (): boolean => true;
+
+/** Lists the interfaces only after the system has reported a change, where it does. For a process that polls them. */
+export function followAddressChanges(): void {
+  mayHaveChanged = orNull(subscribeToAddressChanges) ?? mayHaveChanged;
+  cached.routesDueAtMs = 0;
+}
+
 /** Returns this computer's addresses without waiting. On macOS and Windows, new ones lack their routes at first. */
 function currentAddresses(ageMsMax = CACHE_MS): readonly OwnAddress[] {
   const nowMs = performance.now();
   if (nowMs - cached.listedAtMs < ageMsMax) return cached.addresses;
   cached.listedAtMs = nowMs;
+  // A listing that has failed is empty, and is repeated.
+  if (!mayHaveChanged() && nowMs < cached.routesDueAtMs && cached.addresses.length > 0) return cached.addresses;
 
   const interfaces = orNull(networkInterfaces) ?? {};
   const listing = JSON.stringify(interfaces);

@@ -1,6 +1,6 @@
 // Periodic timers that fire at multiples of their interval, so that they share their wake-ups. Waking the process costs
 // an idle daemon more CPU than the checks do. They do not keep the process alive.
-import { setTimeout as sleep } from 'node:timers/promises';
+import { getOrInsert } from '../../../codec/maps.ts';
 
 export interface Ticker {
   stop(): void;
@@ -29,24 +29,53 @@ export function timerDelayMs(scheduleMs: number): number {
   return scheduleMs / speed;
 }
 
-/** Returns the delay until the monotonic clock's next multiple of the interval. */
-export function msUntilTick(intervalMs: number): number {
-  return Math.ceil(intervalMs + EARLY_MS - ((performance.now() + EARLY_MS) % intervalMs));
+/**
+ * The timer of each pending tick and the work that waits for it, by its time on the monotonic clock. Timers of their
+ * own would expire a millisecond apart, and wake the process twice.
+ */
+const pending = new Map<number, { readonly timer: NodeJS.Timeout; readonly waiting: Set<() => void> }>();
+
+/** Runs `work` at the monotonic clock's next multiple of the interval. @returns a function that cancels it. */
+function atNextTick(intervalMs: number, work: () => void): () => void {
+  const nowMs = performance.now();
+  const dueMs = Math.round((Math.floor((nowMs + EARLY_MS) / intervalMs) + 1) * intervalMs);
+  const tick = getOrInsert(pending, dueMs, () => {
+    const waiting = new Set<() => void>();
+    const runAll = (): void => {
+      pending.delete(dueMs);
+      for (const run of waiting) run();
+    };
+    return { timer: setTimeout(runAll, Math.ceil(dueMs - nowMs)).unref(), waiting };
+  });
+  tick.waiting.add(work);
+
+  return () => {
+    tick.waiting.delete(work);
+    if (tick.waiting.size > 0 || pending.get(dueMs) !== tick) return;
+    clearTimeout(tick.timer);
+    pending.delete(dueMs);
+  };
 }
 
 export function every(intervalMs: number, work: () => void): Ticker {
-  let timer: NodeJS.Timeout;
-  const schedule = (): void => {
-    timer = setTimeout(() => {
-      schedule();
-      work();
-    }, msUntilTick(intervalMs)).unref();
+  const run = (): void => {
+    cancel = atNextTick(intervalMs, run);
+    work();
   };
-  schedule();
-  return { stop: () => clearTimeout(timer) };
+  let cancel = atNextTick(intervalMs, run);
+  return { stop: () => cancel() };
 }
 
 /** Resolves at the next tick, or when `signal` aborts. */
 export function nextTick(intervalMs: number, signal: AbortSignal): Promise<void> {
-  return sleep(msUntilTick(intervalMs), undefined, { signal, ref: false }).catch(() => {});
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const end = (): void => {
+    cancel();
+    signal.removeEventListener('abort', end);
+    resolve();
+  };
+  const cancel = atNextTick(intervalMs, end);
+  signal.addEventListener('abort', end);
+  if (signal.aborted) end();
+  return promise;
 }

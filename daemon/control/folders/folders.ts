@@ -18,7 +18,7 @@ import { type ControlContext, type ControlHandlers, callOptions } from '../base/
 import { memberNamed } from '../base/member-names.ts';
 import { requireHarmlessFirstSync } from './first-sync-check.ts';
 
-type Methods = 'sync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
+type Methods = 'sync' | 'list_folders' | 'relist_folders' | 'watch_overview' | 'show_folder' | 'wait_for_folder';
 
 /**
  * To be current, a status queries the trackers and has the folder check its marker. These timeouts bound the two waits.
@@ -31,6 +31,9 @@ const ROUND_MS_MAX = 300;
  */
 const CHECK_MS_MAX = 1_500;
 
+/** Each folder's last query for its status, unless that has failed: the group's revision, and when it was sent. */
+const lastQueries = new WeakMap<Folder, { readonly revision: number; readonly notificationCount: number }>();
+
 const NO_DETAILS = {
   only: [],
   skip: [],
@@ -42,7 +45,7 @@ const NO_DETAILS = {
 };
 
 export function folderHandlers(context: ControlContext): ControlHandlers<Methods> {
-  const { client, folders, modes, top } = context;
+  const { client, folders, modes, session, top } = context;
   return {
     sync: async ({ group_id, path, selection, paused, yes, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
@@ -60,6 +63,28 @@ export function folderHandlers(context: ControlContext): ControlHandlers<Methods
       });
       const rows = active.map(async (folder) => shownRow(folder, await listedStatus(client, folder, signal)));
       return { folders: await Promise.all(rows) };
+    },
+    relist_folders: async (_params, { signal }) => {
+      const unstarted = await unstartedRows(folders);
+      if (unstarted) return { folders: unstarted };
+      const rows = (await folders.active()).map(async (folder, index) => {
+        // Where heartbeats are rare, the first folder's query reveals a lost tracker.
+        const mayReuse = client.tracker !== null && (client.noticesLossSoon || index > 0);
+        return shownRow(folder, await listedStatus(client, folder, signal, { mayReuse }));
+      });
+      return { folders: await Promise.all(rows) };
+    },
+    watch_overview: async (_params, { signal, emit }) => {
+      let hasRun = false;
+      const onEvent = (): void => {
+        hasRun = true;
+        emit({});
+      };
+      const ended = AbortSignal.any([signal, session.signal]);
+      await client.watchOnce('watch_overview', {}, onEvent, ended).catch((error: unknown) => {
+        if (!hasRun) throw error;
+      });
+      return { should_poll: client.noticesLossSoon };
     },
     show_folder: async ({ group_id, brief }, { signal }) => {
       const unstarted = (await unstartedRows(folders))?.find((row) => row.group_id === group_id && row.mode !== 'send');
@@ -161,15 +186,26 @@ async function unstartedRows(folders: ControlContext['folders']): Promise<Folder
  * Returns a folder's status for a listing of all folders. A dormant folder that is in place relies on the trackers'
  * notifications, because a query and a round for each of thousands would outlast the caller's timeout. So does the
  * idle store on a network disk, where monitoring would otherwise cause most of the requests.
+ * @param mayReuse the caller knows that the group's senders have not changed since the folder's last query.
  */
-export async function listedStatus(client: TrackerClient, folder: Folder, signal: AbortSignal): Promise<FolderStatus> {
+export async function listedStatus(
+  client: TrackerClient,
+  folder: Folder,
+  signal: AbortSignal,
+  { mayReuse = false } = {},
+): Promise<FolderStatus> {
   const { engine, view, record } = folder;
   const isRemote = isNetworkStore(view.settings);
   const mayRest = !view.failure && (engine.isDormant || (isRemote && !engine.isBusy));
   const isResting =
     mayRest && (await (isRemote ? diskAnswers(record.path) : isInPlace(record))) && !folder.signal.aborted;
   if (isResting) return statusOf(folder, client.tracker ? engine.notifiedRevision : client.offlineError);
-  return (await currentStatus(client, folder, signal)).status;
+
+  const last = lastQueries.get(folder);
+  const isUnchanged = last?.notificationCount === folder.notificationCount && last.revision === view.progress.revision;
+  if (!mayReuse || !isUnchanged) return (await currentStatus(client, folder, signal)).status;
+  await diskAnswers(record.path);
+  return await statusAfterRound(client, folder, last.revision, signal);
 }
 
 function statusOf({ engine, transferStatus }: Folder, probe: number | MtError): FolderStatus {
@@ -228,35 +264,49 @@ export async function currentStatus(
 ): Promise<{ status: FolderStatus; group: Devices | null }> {
   // The round below would wait for the probe longer than the status waits for the round.
   await diskAnswers(folder.record.path);
-  const queryDevices = (): Promise<Devices> =>
-    client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
   // A daemon that has just started has no connection and no error yet.
-  const answer = await (client.tracker || !client.connectionError
-    ? queryDevices()
-    : Promise.reject(client.offlineError)
-  ).catch(toMtError);
+  const mayQuery = client.tracker !== null || !client.connectionError;
+  const answer = mayQuery ? await queryGroup(client, folder, signal) : client.offlineError;
+  if (answer instanceof MtError) {
+    lastQueries.delete(folder);
+    return { status: await statusAfterRound(client, folder, answer, signal), group: null };
+  }
+  return { status: await statusAfterRound(client, folder, answer.revision, signal), group: answer };
+}
 
-  if (!(answer instanceof MtError)) folder.transferStatus.onSenders(answer.senders);
+/** Queries the group's revision and computers, and gives the folder its senders. */
+async function queryGroup(client: TrackerClient, folder: Folder, signal: AbortSignal): Promise<Devices | MtError> {
+  const { notificationCount } = folder;
+  const params = { group_id: folder.record.groupId };
+  const answer = await client.read('list_devices', params, { timeoutMs: PROBE_MS_MAX, signal }).catch(toMtError);
+  if (answer instanceof MtError) return answer;
+  folder.transferStatus.onSenders(answer.senders);
+  lastQueries.set(folder, { revision: answer.revision, notificationCount });
+  return answer;
+}
 
+/** Waits briefly for a round, and returns the folder's status. @param probe the group's revision, or the error. */
+async function statusAfterRound(
+  client: TrackerClient,
+  folder: Folder,
+  probe: number | MtError,
+  signal: AbortSignal,
+): Promise<FolderStatus> {
   const { engine } = folder;
   const afterRounds = async (limitMs: number): Promise<FolderStatus> => {
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(limitMs)]);
-    while (engine.isBusy && !deadline.aborted && !folder.signal.aborted) await engine.nextChange(20, deadline);
+    // An `AbortSignal.timeout` would wake the idle daemon again after each poll of the icon.
+    const deadlineMs = performance.now() + limitMs;
+    while (engine.isBusy && performance.now() < deadlineMs && !signal.aborted && !folder.signal.aborted)
+      await engine.nextChange(20, signal);
     // A file that was published during these rounds must count as being sent.
-    if (!(answer instanceof MtError) && folder.view.progress.revision > answer.revision) {
-      const again = await queryDevices().catch(() => null);
-      if (again) folder.transferStatus.onSenders(again.senders);
-    }
+    if (!(probe instanceof MtError) && folder.view.progress.revision > probe) await queryGroup(client, folder, signal);
     if (folder.signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile');
-    return statusOf(folder, answer instanceof MtError ? answer : answer.revision);
+    return statusOf(folder, probe);
   };
 
   engine.hurry();
   engine.wake();
   const status = await afterRounds(ROUND_MS_MAX);
   const isChecking = engine.isBusy && status.pending === 0 && ['syncing', 'up_to_date'].includes(status.status);
-  return {
-    status: isChecking ? await afterRounds(CHECK_MS_MAX) : status,
-    group: answer instanceof MtError ? null : answer,
-  };
+  return isChecking ? await afterRounds(CHECK_MS_MAX) : status;
 }

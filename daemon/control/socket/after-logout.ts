@@ -13,6 +13,7 @@ import {
   runtimeSocket,
 } from '../../../codec/system/base/default-paths.ts';
 import { HAS_PIPES } from '../../../codec/system/network/pipes.ts';
+import { every } from '../../base/system/ticks.ts';
 import { listenInPrivateDirectory } from './listen.ts';
 
 const CHECK_MS = 1_000;
@@ -54,11 +55,14 @@ export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, lo
   };
   if (socket === runtimeSocket(env) && dataDir === defaultPeerDir(env)) await listen(second, dataDirSocket(env));
 
+  let isChecking = false;
   const check = async (): Promise<void> => {
+    if (isChecking) return;
+    isChecking = true;
     // Closing unlinks the path, so it must happen before a new socket is bound there.
     if (main.listening && !existsSync(socket)) main.close();
     if (!main.listening && existsSync(runtime)) await listen(main, socket);
+    isChecking = false;
   };
-  const timer = setTimeout(() => check().then(() => timer.refresh()), CHECK_MS).unref();
-  return () => clearTimeout(timer);
+  return every(CHECK_MS, () => void check()).stop;
 }

@@ -71,6 +71,8 @@ export class Folder {
   readonly disk: Pick<RealDisk, 'root' | 'hasMounts' | 'hash'>;
   readonly thinFiles: UnderReplicatedFiles;
   readonly transferStatus: TransferStatus;
+  /** Counts the group's notifications, and the gaps in them. */
+  notificationCount = 0;
   readonly #watcher: Watcher;
   readonly #tick: FolderTicker;
   readonly #closing = new AbortController();
@@ -155,12 +157,14 @@ export class Folder {
     const { engine, signal } = this;
     const { groupId } = this.record;
     const onEvent: Engine['onTreeEvent'] = (event) => {
+      this.notificationCount++;
       engine.onTreeEvent(event);
       this.transferStatus.onGroupChanged();
     };
     while (!signal.aborted) {
       await client.watch('watch_tree', { group_id: groupId }, onEvent, signal).catch((error: unknown) => {
         log.debug({ code: toMtError(error).code, group: groupId }, "a folder's notifications have ended");
+        this.notificationCount++;
         engine.onGap();
       });
       await sleep(RESUBSCRIBE_MS, null, { signal, ref: false }).catch(() => {});

@@ -130,6 +130,11 @@ export class TrackerClient {
     this.#connector.setPace(pace);
   }
 
+  /** Whether heartbeats are frequent enough to reveal a lost tracker within seconds. In a large cluster they are not. */
+  get noticesLossSoon(): boolean {
+    return this.#connector.pace === 1;
+  }
+
   /** The tracker that serves us now. */
   get tracker(): { address: Route; number: number; clusterId: string | null } | null {
     const connection = this.#connector.current;
@@ -355,6 +360,21 @@ export class TrackerClient {
     }
   }
 
+  /**
+   * Streams events over the current connection only, for a caller that must know of a gap as it begins.
+   * @throws MtError why the stream has ended, or could not begin.
+   */
+  async watchOnce<M extends WatchMethod>(
+    method: M,
+    params: ReadParams<M>,
+    onEvent: (event: EventOf<TrackerApi, M>) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const connection = this.#connector.current;
+    if (!connection) throw this.offlineError;
+    await connection.rpc.call(method, this.#withSession(method, params), { signal, onEvent });
+  }
+
   /** Stores the membership that a tracker reported. It survives restarts, and its addresses are tried first. */
   setMembers(members: readonly { number: number; address: Address }[]): void {
     // Repeated with each new stream. It is written only when it changed, so that a full disk does not matter.
@@ -440,8 +460,9 @@ export class TrackerClient {
     const shaped = 'columns' in trackerApi[method].params.entries ? { ...full, columns: true } : full;
     return this.#repeat(attempts, async (connection, timeoutMs) => {
       // The only tracker gets until the deadline, since a retry would discard its work and wait in the same queue.
-      const isOnlyTracker = this.members().every(({ number }) => number === connection.hello.number);
-      const extraMs = isOnlyTracker ? Math.max(0, attempts.deadlineMs - performance.now() - timeoutMs) : 0;
+      const laterMs = attempts.deadlineMs - performance.now() - timeoutMs;
+      const mayWaitLonger = laterMs > 0 && this.members().every(({ number }) => number === connection.hello.number);
+      const extraMs = mayWaitLonger ? laterMs : 0;
       const answer = await connection.rpc.call(method, shaped, {
         timeoutMs,
         graceMs: GRACE_MS + extraMs,

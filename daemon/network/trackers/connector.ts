@@ -109,6 +109,11 @@ export class TrackerConnector {
     return Math.min(this.#pace, TIMEOUT_FACTOR_MAX);
   }
 
+  /** The cluster's pace, according to the last heartbeat. */
+  get pace(): number {
+    return this.#pace;
+  }
+
   /** Sets the cluster's pace (codec/tracker/pace.ts), for this and later connections. */
   setPace(pace: number): void {
     this.#pace = pace;

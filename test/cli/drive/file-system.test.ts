@@ -113,7 +113,7 @@ test('an idle drive makes no request, and neither does the daemon for it', async
   assert.is(await text('f'), 'read once');
   const spies = [mock.method(bob.daemon.context.client, 'read'), mock.method(DaemonClient.prototype, 'rpc')];
   const requestCount = (): number =>
-    spies.flatMap((spy) => spy.mock.calls).filter((call) => call.arguments[0] !== 'heartbeat').length;
+    spies.flatMap((spy) => spy.mock.calls).filter((call) => !call.arguments[0].endsWith('heartbeat')).length;
   // A content stays open for 5 s. The pause is longer than those between its access checks, and between pings.
   const isQuiet = async (): Promise<boolean> => requestCount() === (await sleep(2_500).then(requestCount));
   assert.ok(await until('no request is made', isQuiet, { timeoutMs: 30_000 }).finally(() => mock.restoreAll()));

@@ -1,5 +1,5 @@
 // The addresses at which peers can reach this daemon: local interfaces, the address that the trackers observe, and a
-// configured one. It polls once a second, since no operating system reports every change, and notifies its owner.
+// configured one. It polls once a second, since only Linux reports its changes to us, and notifies its owner.
 
 import { isIP } from 'node:net';
 import { isLoopback, isWildcard } from '../../../../codec/auth/tracker-info.ts';

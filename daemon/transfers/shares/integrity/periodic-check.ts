@@ -32,7 +32,8 @@ export class PeriodicCheck {
   constructor(deps: PeriodicCheckDeps) {
     this.#deps = deps;
     this.#timer = every(timerDelayMs(TICK_MS), () => {
-      if (this.#isWalking) return;
+      const hasNothingToCheck = deps.shares.records().length === 0 && deps.shares.versions.isEmpty;
+      if (this.#isWalking || hasNothingToCheck) return;
       this.#isWalking = true;
       this.#walk()
         .catch((error: unknown) => {

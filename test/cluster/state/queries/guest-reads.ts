@@ -35,7 +35,7 @@ type WithoutPaths =
   | `list_${'versions' | 'seeders' | 'holders' | 'snapshot_names'}`
   | `${'report' | 'call'}_peer`
   | ('operator_role' | 'heartbeat' | 'goodbye' | 'dial_back' | 'find_display_name' | 'directory_totals')
-  | ('list_restored_contents' | 'plan_stop_share')
+  | ('list_restored_contents' | 'plan_stop_share' | 'watch_overview')
   | ('resolve_moment' | 'describe_snapshot' | 'count_copies' | 'get_manifest');
 /** Reads that name only what the group has at that moment. */
 type OfThePresent =

@@ -183,6 +183,34 @@ for (const [name, [expected, setUp]] of Object.entries(NETWORKS)) {
   );
 }
 
+testOrSkip(test, 'a daemon lists the interfaces only after a change, and finds that at once', netnsRefusal(), () =>
+  withNetns([], async (netns) => {
+    const module = JSON.stringify(import.meta.resolve('../../../../codec/system/network/interfaces.ts'));
+    // The injected clock stands still, so that the routes are never due.
+    const print = `const list = os.networkInterfaces;
+      let count = 0;
+      os.networkInterfaces = () => (count++, list());
+      process.getBuiltinModule('node:module').syncBuiltinESMExports();
+      performance.now = () => 1;
+      const { followAddressChanges, ownHosts } = await import(${module});
+      followAddressChanges();
+      const after = (command) => (child_process.execSync(command), ownHosts());
+      const seen = ['true', 'true', 'ip addr add 10.1.0.5/32 dev lo', 'true', 'ip addr add fd00::5 dev lo nodad', 'ip link set lo down'];
+      console.log(JSON.stringify(seen.map((command) => [after(command), count])));`;
+    const command = ['netns', 'exec', netns, process.execPath, '-e', print];
+    const seen = JSON.parse(execFileSync('ip', command, { encoding: 'utf8', timeout: 60_000 }));
+    const one = ['10.1.0.5'];
+    assert.equal(seen, [
+      [[], 1],
+      [[], 1],
+      [one, 2],
+      [one, 2],
+      [[...one, 'fd00::5'], 3],
+      [[], 4],
+    ]);
+  }),
+);
+
 const whyNoDevices = netnsRefusal() ?? (existsSync('/dev/net/tun') ? null : 'there is no /dev/net/tun');
 testOrSkip(test, "Linux's devices are classified by type and route, whatever their names", whyNoDevices, () =>
   withNetns([], async (netns) => {
