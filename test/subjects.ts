@@ -15,7 +15,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     cli: ['cli.ts', 'the start of mt'],
     cluster: ['cluster.ts', 'three trackers, beside etcd'],
     costs: ['folder-costs.ts', "a folder's CPU time and writes, beside an earlier release"],
-    desktop: ['desktop.ts', 'an idle daemon, page and icon'],
+    desktop: ['desktop.ts', 'an idle laptop and its server, beside Syncthing'],
     drive: ['drive.ts', 'the drive, beside rclone and sshfs'],
     features: ['features.ts', 'each feature through each interface, at two sizes'],
     firm: ['firm.ts', 'a day of a server and two laptops'],

@@ -5,7 +5,7 @@
 //
 // The month's edits are made at once, since only their number matters. The second laptop has the files on its disk
 // before it joins. --brief opens no page, and ends after the edits.
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -21,7 +21,7 @@ import { Desktop, desktopRefusal } from '../harness/desktop.ts';
 import { type Computer, onLoopback, ownMemoryMiB, withComputers } from '../harness/server.ts';
 import { until } from '../harness/until.ts';
 import type { World } from '../harness/world.ts';
-import { diskWritesMiB, memoryOf, processorMsOf } from './process-costs.ts';
+import { diskWritesMiB, memoryOf, processorMsOf, trafficBytes } from './process-costs.ts';
 import { median } from './side-by-side.ts';
 import { Syncthing } from './syncthing.ts';
 
@@ -45,8 +45,6 @@ const BETWEEN_EDITS_MS = 3_000;
 const HANDLES = 15_000;
 const QUESTION_ROUNDS = 15;
 const BETWEEN_QUESTIONS_MS = 100;
-/** IPv4 and TCP with timestamps. */
-const HEADER_BYTES = 52;
 const MIB = 2 ** 20;
 const DAY_SECONDS = 86_400;
 const WAIT = { timeoutMs: 7_200_000, everyMs: 500 };
@@ -74,16 +72,6 @@ function writeFiles(folder: string, version: number, step = 1): number[] {
     writeFileSync(join(folder, pathOf(index)), contentOf(index, version));
   }
   return indexes;
-}
-
-/** What the open TCP connections of these processes have sent or received, with headers. */
-function trafficBytes(pids: readonly number[], direction: 'sent' | 'received'): number {
-  const segments = direction === 'sent' ? 'segs_out' : 'segs_in';
-  const sockets = execFileSync('ss', ['-tinpHO'], { encoding: 'utf8' }).split('\n');
-  const field = (line: string, name: string) => Number(new RegExp(`\\b${name}:(\\d+)`).exec(line)?.[1] ?? 0);
-  return sockets
-    .filter((line) => pids.some((pid) => line.includes(`pid=${pid},`)))
-    .reduce((sum, line) => sum + field(line, `bytes_${direction}`) + HEADER_BYTES * field(line, segments), 0);
 }
 
 async function measure(what: string, processes: Processes, work: () => Promise<unknown>): Promise<void> {

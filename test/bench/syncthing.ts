@@ -27,6 +27,10 @@ interface FolderOptions {
   readonly isPaused?: boolean;
   /** The default is Syncthing's, `metadata`. */
   readonly compression?: 'metadata' | 'always';
+  /** Further folders that it shares with the others, by their ids. They exist already. */
+  readonly otherFolders?: ReadonlyMap<string, string>;
+  /** The pause between attempts to dial the others. Syncthing's own default is 60. */
+  readonly redialS?: number;
 }
 
 export class Syncthing {
@@ -131,14 +135,16 @@ export class Syncthing {
 function configOf(
   places: readonly Place[],
   ids: readonly string[],
-  {
-    own,
-    folder,
-    watchDelayS = 1,
-    isPaused = false,
-    compression = 'metadata',
-  }: FolderOptions & { own: number; folder: string },
+  options: FolderOptions & { own: number; folder: string },
 ): string {
+  const { own, folder, watchDelayS = 1, isPaused = false, otherFolders = [], redialS = 1 } = options;
+  const { compression = 'metadata' } = options;
+  const folders = [[FOLDER, folder], ...otherFolders].map(
+    ([folderId, path]) =>
+      `<folder id="${folderId}" path="${path}" type="sendreceive" rescanIntervalS="3600" fsWatcherEnabled="true" fsWatcherDelayS="${watchDelayS}">
+      ${ids.map((id) => `<device id="${id}"></device>`).join('')}<paused>${isPaused}</paused>
+    </folder>`,
+  );
   const addressOf = ({ site, listen, dialled }: Place) => (site && site === places[own]!.site ? listen : dialled);
   const devices = ids.map(
     (id, i) =>
@@ -155,12 +161,10 @@ function configOf(
     'setLowPriority',
   ];
   return `<configuration version="35">
-    <folder id="${FOLDER}" path="${folder}" type="sendreceive" rescanIntervalS="3600" fsWatcherEnabled="true" fsWatcherDelayS="${watchDelayS}">
-      ${ids.map((id) => `<device id="${id}"></device>`).join('')}<paused>${isPaused}</paused>
-    </folder>
+    ${folders.join('\n')}
     ${devices.join('\n')}
     <gui enabled="true"><address>${places[own]!.gui}</address><apikey>${KEY}</apikey></gui>
     <options><listenAddress>tcp://${places[own]!.listen}</listenAddress>${off.map((name) => `<${name}>false</${name}>`).join('')}
-      <urAccepted>-1</urAccepted><autoUpgradeIntervalH>0</autoUpgradeIntervalH><reconnectionIntervalS>1</reconnectionIntervalS></options>
+      <urAccepted>-1</urAccepted><autoUpgradeIntervalH>0</autoUpgradeIntervalH><reconnectionIntervalS>${redialS}</reconnectionIntervalS></options>
   </configuration>`;
 }

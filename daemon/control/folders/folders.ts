@@ -201,9 +201,9 @@ export async function listedStatus(
     mayRest && (await (isRemote ? diskAnswers(record.path) : isInPlace(record))) && !folder.signal.aborted;
   if (isResting) return statusOf(folder, client.tracker ? engine.notifiedRevision : client.offlineError);
 
-  const last = lastQueries.get(folder);
-  const isUnchanged = last?.notificationCount === folder.notificationCount && last.revision === view.progress.revision;
-  if (!mayReuse || !isUnchanged) return (await currentStatus(client, folder, signal)).status;
+  const last = mayReuse ? lastQueries.get(folder) : undefined;
+  if (!last || last.notificationCount !== folder.notificationCount || last.revision !== view.progress.revision)
+    return (await currentStatus(client, folder, signal)).status;
   await diskAnswers(record.path);
   return await statusAfterRound(client, folder, last.revision, signal);
 }
