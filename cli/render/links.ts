@@ -16,7 +16,7 @@ export const LINK_MAKER_LABELS: Readonly<Record<LinkMakers, string>> = {
 const SUSPENSIONS: Readonly<Record<LinkSuspension, string>> = {
   deleted: 'it was deleted',
   replaced: 'something else took its name',
-  retired: 'a computer was retired, or an account was reset, suspended or removed',
+  retired: 'a computer was retired, its maker left a department, or an account was reset, suspended or removed',
   recovered: 'the trackers were restored',
   merged: "a member's own directory of the same name was merged into it",
   hidden: 'its path now has a name that begins with a dot',

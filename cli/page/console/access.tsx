@@ -46,7 +46,7 @@ export function AccessList({ userId, part = '' }: { userId: Id | null; part?: st
           <td title={row.group_id ?? undefined}>{row.group_name ?? row.group_id ?? 'In no group'}</td>
           <td class="brief">
             {row.role}
-            {row.via && <span class="quiet"> {throughText(row.via, groupName)}</span>}
+            {row.via && ` ${throughText(row.via, groupName)}`}
           </td>
           <td data-label="links:">{row.links || null}</td>
           <td data-label="app passwords:">{row.app_passwords || null}</td>

@@ -2,6 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
+import type { Followed } from '../../../codec/tracker/following-api.ts';
 import { rpc } from '../api/server.ts';
 import { RoleSelect } from '../people/add-member.tsx';
 import {
@@ -12,18 +13,28 @@ import {
   UnfollowPreview,
   unfollowedSentence,
 } from '../people/following.tsx';
-import { groupLabel } from '../state/names.ts';
+import { groupLabel, groupName } from '../state/names.ts';
 import { groups } from '../state/page-state.ts';
 import { Select } from '../widgets/fields.tsx';
-import { ActionDialog } from './action.tsx';
+import { ActionButton, ActionDialog } from './action.tsx';
 
-export function OperatorFollowDialog({ groupId }: { groupId: Id }) {
+export function OperatorFollowDialog({ groupId, follows }: { groupId: Id; follows: readonly Followed[] }) {
   const [from, setFrom] = useState('');
   const [role, setRole] = useState<'member' | 'reader'>('member');
   const others = (groups.value ?? []).flatMap(({ group_id }) => (group_id === groupId ? [] : group_id));
   const request = { group_id: groupId, from, role, except: [], as_operator: true };
   const fields = (
     <>
+      {follows.map(
+        ({ group_id: id }) =>
+          id && (
+            <ActionButton
+              key={id}
+              text={`Stop following ${groupName(id)}`}
+              dialog={<OperatorUnfollowDialog groupId={groupId} from={id} />}
+            />
+          ),
+      )}
       <Select
         text="Department"
         required
@@ -57,7 +68,7 @@ export function OperatorFollowDialog({ groupId }: { groupId: Id }) {
   );
 }
 
-export function OperatorUnfollowDialog({ groupId, from }: { groupId: Id; from: Id }) {
+function OperatorUnfollowDialog({ groupId, from }: { groupId: Id; from: Id }) {
   const [stay, setStay] = useState(false);
   const request = { group_id: groupId, from, stay, as_operator: true };
   return (

@@ -10,7 +10,7 @@ import { rpc } from '../api/server.ts';
 import { archivingWords, strandedText } from '../people/archiving.tsx';
 import { groupLabel, groupName, personName } from '../state/names.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
-import { OperatorFollowDialog, OperatorUnfollowDialog } from './following.tsx';
+import { OperatorFollowDialog } from './following.tsx';
 import { OwnerDialog } from './memberships.tsx';
 import { FilterField, PagedList } from './pages.tsx';
 
@@ -46,12 +46,10 @@ function GroupRow({ group }: { group: OperatorGroup }) {
         {group.archived && <span class="quiet"> archived</span>}
       </td>
       <td data-label="owned by">{personName(owner)}</td>
-      <td class="brief">
+      <td class={follows.length > 0 ? undefined : 'brief'}>
         {plural(members, 'member')}
         {follows.map((followed) => (
-          <div key={followed.group_id ?? followed.value} class="quiet">
-            follows {followedText(followed, groupName)}
-          </div>
+          <div key={followed.group_id ?? followed.value}>follows {followedText(followed, groupName)}</div>
         ))}
       </td>
       <td class="brief">
@@ -68,19 +66,8 @@ function GroupRow({ group }: { group: OperatorGroup }) {
         <ActionButton
           text="Follow"
           of={`a department with ${name}`}
-          dialog={<OperatorFollowDialog groupId={group_id} />}
+          dialog={<OperatorFollowDialog groupId={group_id} follows={follows} />}
         />
-        {follows.map(
-          ({ group_id: from }) =>
-            from && (
-              <ActionButton
-                key={from}
-                text={`Stop following ${groupName(from)}`}
-                of={`with ${name}`}
-                dialog={<OperatorUnfollowDialog groupId={group_id} from={from} />}
-              />
-            ),
-        )}
         <ActionButton text="Change owner" of={`of ${name}`} dialog={<OwnerDialog groupId={group_id} owner={owner} />} />
       </td>
     </tr>

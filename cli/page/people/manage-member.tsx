@@ -93,10 +93,14 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
         )}
       </FooterForm>
       {member.via && (
-        <p>
-          {name} is here {throughText(member.via, groupName)}, and is removed on leaving it. A direct member stays.{' '}
-          <QuietButton text="Make direct" onClick={keep} />
-        </p>
+        <>
+          <p>
+            {name} is here {throughText(member.via, groupName)}, and is removed on leaving it. A direct member stays.
+          </p>
+          <footer>
+            <QuietButton text="Make direct" onClick={keep} />
+          </footer>
+        </>
       )}
       <p>
         If you remove {name}, the group loses the files that only they have. Their links in this group stop working.

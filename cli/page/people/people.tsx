@@ -58,7 +58,7 @@ export function PeopleView({ groupId }: { groupId: Id }) {
             <td>{member.user_id}</td>
             <td>
               {member.owner ? 'owner' : (member.role ?? 'member')}
-              {member.via && <span class="quiet"> {throughText(member.via, groupName)}</span>}
+              {member.via && ` ${throughText(member.via, groupName)}`}
             </td>
             <td>
               <span class={member.suspended || member.lapsed ? 'mark' : undefined}>{memberStateOf(member)}</span>

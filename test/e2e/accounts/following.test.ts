@@ -84,7 +84,7 @@ testOrSkip(
     await settle(hers);
     await zoe.ok('link', 'p7', 'draft.txt');
     await zoe.ok('app_password', 'p7', '--name', 'phone');
-    safety.match(show(await zoe.mt('leave_group', 'sales')), /p7: draft.txt[^]*Nothing was changed/);
+    safety.match(show(await zoe.mt('leave_group', 'sales')), /p7: draft.txt.*Nothing was changed/s);
     const removal = await timed(
       'a removal from 40 following groups',
       5_000,
@@ -133,12 +133,17 @@ testOrSkip(
 
       await open('server/groups');
       await click('Follow a department with fair');
-      await page.getByLabel('Department', { exact: true }).selectOption('sales');
+      await page.getByRole('combobox', { name: 'Department' }).selectOption('sales');
       await page.getByText('Joining: bob.').waitFor();
       await inspectWidths(page, 'operator-follow');
       await click('Follow');
-      await page.getByText('fair follows Sales now.').waitFor();
+      await page.getByRole('row', { name: /^fair .*follows Sales/ }).waitFor();
       await inspectWidths(page, 'operator-groups');
+      await click('Follow a department with p2');
+      await click('Stop following Sales');
+      await page.getByText('Leaving: bob, cat.').waitFor();
+      await click('Stop following');
+      await page.getByText('p2 no longer follows Sales.').waitFor();
       await open('server/access');
       await page.getByText('through Sales').first().waitFor();
       await inspectWidths(page, 'operator-access');
