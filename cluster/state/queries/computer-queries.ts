@@ -184,7 +184,8 @@ export function listLastCopies(
   const user = user_id === caller.id ? caller : requireManagedMember(group, caller, user_id).user;
   const others = other_user_ids.map((id) => requireManagedMember(group, caller, id).user);
   const departure = withOtherLeavers(departureOf(group, user, fingerprint), others);
-  const affected = fingerprint === null ? affectedByLeaving(state, group, [user, ...others]) : [];
+  // A guest has no department, and does not learn which groups follow which.
+  const affected = fingerprint === null && !caller.isGuest ? affectedByLeaving(state, group, [user, ...others]) : [];
   const departures = [departure, ...departuresFrom(affected)];
   const isVisible = (left: Group): boolean => left === group || seesPaths(requireSession(state, actor), left);
 

@@ -92,6 +92,20 @@ test('three trackers sign people on, and a failover or a restore lapses only tho
     cluster.spawn(2);
     await until('the restarted tracker has its token', async () => (await check('ann')) === 'confirmed');
 
+    // Ann's loss of a value counts once Bob's tracker has confirmed that he still has it.
+    await laptop.command('create_group', { group_id: 'sales' });
+    await trackerd(['limits', '--registration', 'invited']);
+    assert.match(await trackerd(['sso', 'set', '--group', 'sales=sales']), 'GROUP=CLAIM=VALUE');
+    for (const name of ['ann', 'bob']) provider.claims.set(name, { groups: ['staff', 'cn=sales'] });
+    assert.match(await trackerd(['sso', 'set', '--group', 'sales=groups=cn=sales']), /sales +groups=cn=sales/);
+    for (const name of ['ann', 'bob']) await check(name);
+    assert.is((await status()).groups[0].people, 2);
+    provider.claims.delete('ann');
+    await check('ann');
+    safety.match(await trackerd(['groups', 'list']), /sales +bob +1 /);
+    await trackerd(['sso', 'set', '--group', 'sales=']);
+    await trackerd(['limits', '--registration', 'open']);
+
     // Each tracker has one token, so the other's is the witness.
     for (const name of ['ann', 'bob']) provider.claims.set(name, { groups: undefined });
     safety.is(await check('bob'), 'unknown');

@@ -197,6 +197,8 @@ test('the replies and the audit trail name the department, and a guest sees noth
   ok(world.runCluster('set_guest', { user_id: 'cat', on: true }));
   assert.match(JSON.stringify(listing(world)), '"via":["sales"]');
   safety.not.match(JSON.stringify(listing(world, 'cat')), 'sales');
+  const own = { ...SALES, ...ALL, user_id: 'cat', fingerprint: null };
+  safety.is(listLastCopies(world.state, world.actor('cat'), own).also, undefined);
 });
 
 test("a project's folder waits until its department is accepted", () => {
