@@ -3,7 +3,7 @@
 
 import type { DaemonRpc } from '../client/folders.ts';
 
-/** The pause between the loss of the stream and the next poll. A change of tracker is over by then, and shows nothing. */
+/** The pause between the loss of the stream and the next poll. A change of tracker is over by then. */
 export const RECONNECT_MS = 3_000;
 
 export class OverviewWatch {

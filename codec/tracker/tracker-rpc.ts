@@ -319,7 +319,7 @@ export const trackerApi = {
 
   /**
    * The short form of a heartbeat that equals the connection's last one, which named no download and no shortfall.
-   * `now` is null if the response would differ too, or if there was no such heartbeat. The daemon then sends it in full.
+   * `now` is null if the response would differ too, or if there was none. The daemon then sends it in full.
    */
   repeat_heartbeat: method({}, { now: v.nullable(countSchema) }),
 

@@ -130,7 +130,7 @@ export class TrackerClient {
     this.#connector.setPace(pace);
   }
 
-  /** Whether heartbeats are frequent enough to reveal a lost tracker within seconds. In a large cluster they are not. */
+  /** Whether heartbeats reveal a lost tracker within seconds. In a large cluster they are too rare. */
   get noticesLossSoon(): boolean {
     return this.#connector.pace === 1;
   }

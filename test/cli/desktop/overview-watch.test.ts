@@ -1,4 +1,4 @@
-// What the icon's polls cost and find, with a real tracker and whole daemons. The test runs the tracker's periodic check.
+// What the icon's polls cost and find, with a real tracker and whole daemons. The test runs the tracker's check.
 import { mkdirSync, renameSync } from 'node:fs';
 import { mock } from 'node:test';
 import { suite } from 'uvu';
