@@ -16,8 +16,13 @@ import { type BlockHeader, requireWithinBlock, ZBLOCK_HEADER_SIZE } from './peer
 /** Bytes before the zstd frame. */
 export const ZBLOCK_FRAME_HEADER_SIZE = FRAME_PRELUDE_SIZE + 'zblock'.length + 4 + ZBLOCK_HEADER_SIZE;
 
-/** Higher levels cost more time than they save on all but the slowest lines. */
-const LEVEL = 1;
+/**
+ * zstd's level for each kind of content. A large file is sent so fast that a higher level would limit the rate. Small
+ * files cost far more to open and to publish than to compress, and level 3 makes text about 6 % smaller than level 1.
+ */
+const LEVELS = { piece: 1, batch: 3 };
+export type ContentKind = keyof typeof LEVELS;
+
 /** Content is sent compressed only if that leaves at most this part of it. */
 const COMPRESSED_PART_MAX = 0.9;
 /** Less content cannot save the longer header. */
@@ -26,12 +31,12 @@ const PLAIN_SIZE_MIN = 128;
 const WINDOW_LOG_MAX = Math.ceil(Math.log2(RUN_PIECE_SIZE_MAX));
 
 /** Compresses one frame's content. @returns null if that saves less than a tenth. */
-export function compressContent(content: Uint8Array): Buffer | null {
+export function compressContent(content: Uint8Array, kind: ContentKind): Buffer | null {
   if (content.length < PLAIN_SIZE_MIN) return null;
   const compressed = zstdCompressSync(content, {
     // One output buffer that fits even incompressible content, so that nothing is concatenated.
     chunkSize: content.length + PLAIN_SIZE_MIN,
-    params: { [constants.ZSTD_c_compressionLevel]: LEVEL },
+    params: { [constants.ZSTD_c_compressionLevel]: LEVELS[kind] },
   });
   return compressed.length <= COMPRESSED_PART_MAX * content.length ? compressed : null;
 }

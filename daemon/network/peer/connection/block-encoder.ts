@@ -1,6 +1,6 @@
 // Turns content into frames for every kind of upload, and compresses it where the line is the bottleneck. It works
 // synchronously: a frame takes a few milliseconds at most, and the thread pool is kept for the disk.
-import { compressContent, writeZblockFrame } from '../../../../codec/peer/compressed-block.ts';
+import { type ContentKind, compressContent, writeZblockFrame } from '../../../../codec/peer/compressed-block.ts';
 import {
   BLOCK_FRAME_HEADER_SIZE,
   type BlockHeader,
@@ -42,10 +42,10 @@ export class BlockEncoder {
   }
 
   /** Encodes a frame in place. @param buffer has the content from BLOCK_FRAME_HEADER_SIZE on. */
-  encode(receiver: Receiver, buffer: Buffer, block: BlockHeader): EncodedBlock {
+  encode(receiver: Receiver, buffer: Buffer, block: BlockHeader, kind: ContentKind = 'piece'): EncodedBlock {
     const end = BLOCK_FRAME_HEADER_SIZE + block.size;
     const compressed = this.#compressesFor(receiver)
-      ? compressContent(buffer.subarray(BLOCK_FRAME_HEADER_SIZE, end))
+      ? compressContent(buffer.subarray(BLOCK_FRAME_HEADER_SIZE, end), kind)
       : null;
     const wireBytes = compressed?.length ?? block.size;
     if (!receiver.isLocal) {

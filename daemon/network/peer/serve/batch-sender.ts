@@ -138,7 +138,7 @@ export class BatchSender {
   async #sendBlock(buffer: Buffer, block: BlockHeader): Promise<void> {
     const { buffers, encoder, upLimiter, upMeter } = this.#resources;
     const connection = this.#connection;
-    const { frame, wireBytes } = encoder.encode(connection, buffer, block);
+    const { frame, wireBytes } = encoder.encode(connection, buffer, block, 'batch');
     await new Promise<void>((resolve) => {
       if (upLimiter.forUrgent(connection).take(wireBytes, connection.userId, resolve, { isUrgent: true })) resolve();
     });

@@ -1,5 +1,7 @@
 // Compressed frames from the encoder to the reader, and hostile ones.
 import { randomBytes } from 'node:crypto';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -136,6 +138,21 @@ test('content is sent plain to a local peer, to a peer that has not offered zstd
   const withZeros = (count: number) => Buffer.concat([NOISE.subarray(0, 100_000 - count), Buffer.alloc(count)]);
   assert.is(encode(withZeros(7_000)).wireBytes, 100_000);
   assert.ok(encode(withZeros(13_000)).wireBytes < 90_000);
+});
+
+test('a batch of source files is compressed further than a piece, and arrives whole', () => {
+  const paths = globSync(join(import.meta.dirname, '../../../../../codec/**/*.ts')).sort();
+  const sources = Buffer.concat(
+    paths.map((path) => readFileSync(path)),
+    BLOCK_SIZE,
+  );
+  const buffer = Buffer.concat([Buffer.alloc(BLOCK_FRAME_HEADER_SIZE), sources]);
+  const batch = new BlockEncoder().encode(FAR, buffer, { ...BLOCK, size: BLOCK_SIZE }, 'batch');
+  assert.ok(batch.wireBytes < 0.96 * encode(sources).wireBytes);
+
+  const { reader, bodies } = openReader();
+  reader.feed(batch.frame);
+  assert.ok(bodies[0]!.equals(sources));
 });
 
 test('compression pauses while the daemon sends 15 MB/s, not counting local peers', () => {
