@@ -8,7 +8,7 @@ const PUBLISHERS = 'publishers';
 export default class AllowEdits extends BaseCommand<'allow_edits'> {
   static override description = `Shows or sets who may edit, rename, remove and restore the files of a group.
 
-With "publishers", a file can be changed by the member who first shared it, by the owner and by admins. With "everyone", every member can change every file.
+With "publishers", a file can be changed by the member who first shared it, by the owner and by admins. With "everyone", every member except a reader can change every file.
 
 Only the owner and admins can change this setting.`;
   static override examples = [

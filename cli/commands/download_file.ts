@@ -18,11 +18,11 @@ export default class DownloadFile extends BaseCommand<'download_file'> {
   static override description =
     `Fetches a file or a directory from the members who have it. Each piece is checked as it arrives, and you share the file from then on.
 
-The daemon does the download, so it continues after you press Ctrl-C. It also continues if the command gives up, because nobody who has the file was online for 30 s or because the disk was full. At a terminal, the progress bar marks each piece with the initial of the member who sent it.
+The daemon does the download, so it continues after you press Ctrl-C. The command gives up if the disk is full, or if nobody who has the file is online for 30 s. The daemon then resumes the download as soon as it can. At a terminal, the progress bar marks each piece with the initial of the member who sent it.
 
 If the destination has an earlier version, only the differences are fetched, and the new version replaces the old one in one step. If you have changed the file at the destination, the download is refused. --force overwrites your change, and keeps no copy of it. But if the group still needs the replaced content, and no other computer confirms a copy, that content is kept as <name>.old-1.
 
-A path that ends with a slash fetches that subdirectory of the group once, into a directory that does not sync. Run the command again to continue after an interruption, or to fetch what is new. Files that the group has moved or deleted stay on your disk, unless you add --delete. If you have changed files there, the download is refused, and --force moves them to <directory>.old. In a script, add -T, so that the files always go directly into the destination.
+A path that ends with a slash fetches that subdirectory of the group once, into a directory that does not sync. Run the command again to continue after an interruption, or to fetch what is new. Files that the group has moved or deleted stay on your disk, with a warning. --delete removes them. If you have changed files there, the download is refused, and --force moves them to <directory>.old. In a script, add -T, so that the files always go directly into the destination.
 
 A directory that was shared as one item is replaced as a whole. Its first download needs twice its size on the disk, and a later one needs room only for what has changed. If you have changed your copy, add --force, which keeps your copy as <name>.old. With -T, you can also fill an existing directory, such as a mounted volume.
 

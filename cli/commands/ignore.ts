@@ -30,13 +30,13 @@ import { table } from '../render/table.ts';
 export default class Ignore extends BaseCommand<'ignore'> {
   static override description = `Lists or changes the rules for paths that do not sync.
 
-Rules use the syntax of .gitignore. Put them in quotes, so that your shell does not expand them. You can also give the path of a file inside the folder, which becomes the rule for that file. The command says how many paths a new rule matches, and warns if it matches none. Ignoring a path never deletes it, here or in the group.
+Rules use the syntax of .gitignore. Put them in quotes, so that your shell does not expand them. You can also give the path of a file or directory inside the folder, which becomes the rule for that path. The command says how many paths a new rule matches, and warns if it matches none. Ignoring a path never deletes it, here or in the group.
 
 Removing or negating a rule can publish files. So the command first lists the files that this computer would then publish, and asks. On other computers, such files wait until their users confirm them.
 
 The list shows the source of each rule:
 
-fixed: These rules always apply. They cover .git, mini-torrent's own files, sockets, devices, and links that leave the folder.
+fixed: These rules always apply. They cover .git, mini-torrent's own files and data, sockets, devices, and links that leave the folder.
 
 default: These cover the temporary and lock files of editors and databases, and system files. Except in a --team group, they also cover hidden files. To override one, use --remove, or add a ! rule with the same pattern or with a file's name.
 

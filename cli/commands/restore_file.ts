@@ -17,7 +17,7 @@ export default class RestoreFile extends BaseCommand<'restore_file'> {
 
 For a directory, it brings back all files, links and empty directories that were removed from it. A slash alone stands for the whole group. Inside a synced folder, you can also give the path on the disk.
 
-The file's publisher, the owner and admins can do this. A computer that has the content must be online.
+The file's publisher, the owner and admins can do this. In a group that lets everyone edit, every member except a reader can. A computer that has the content must be online.
 
 The restored content becomes the file's newest version. Synced and kept folders receive it by themselves. A copy that was downloaded elsewhere does not change.
 

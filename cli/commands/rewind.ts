@@ -28,7 +28,7 @@ The command shows what it will do, and asks first. It adds new versions and eras
 
 A file stays as it is if no computer that is online has its earlier content. The exit number is then 7.
 
-The exit number is 9 if a file stays as it is because somebody has changed it later. It is also 9 if the exact version is no longer kept, so that a file gets an older one.`;
+Otherwise the exit number is 9 if a file stays as it is because somebody has changed it later. It is also 9 if the exact version is no longer kept, so that a file gets an older one.`;
   static override examples = [
     { description: 'See what would change:', command: 'mt rewind lab --to 2h --dry-run' },
     { description: 'Return one directory to a snapshot:', command: 'mt rewind lab data --to submitted' },

@@ -63,7 +63,7 @@ In a group made with --team, every member may edit every file. Otherwise only a 
 
 --only, --skip and --all replace this computer's selection; mt pin and mt free change a part of it. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
 
-The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days; a reader can use it without a hold. The guard is on by default in a team group.
+The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days. The guard is on by default in a team group. A reader can use --undo at any time, to give up the edits that they may not publish.
 
 A file that may be private waits, as when a git checkout removes its line from a .gitignore. --confirm PATH… publishes the waiting files at or below those paths. At a terminal, --confirm alone lists all waiting files, and asks. Without a terminal, it releases only the guard's hold, even with --yes.
 

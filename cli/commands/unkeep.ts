@@ -9,7 +9,7 @@ export default class Unkeep extends LeavingCommand<'unkeep'> {
 
 The files stay on this computer, and stay shared. To stop sharing them, use mt stop_share.
 
-The command asks first if some files are not published, or if no other computer has them. It also asks if it cannot check that, such as while the server does not answer. Without a terminal, you then need --yes.`;
+The command asks first if some files are not published, or if no other computer has them. It names those files. It also asks if it cannot check that, such as while the server does not answer. Without a terminal, you then need --yes.`;
   static override examples = ['mt unkeep lab'];
   static override args = { group_id: groupArg };
   static override errors = [...CHANGE_ERRORS, ...GROUP_ERRORS, 'NEEDS_ATTENTION'] as const;

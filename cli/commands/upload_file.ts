@@ -22,7 +22,7 @@ export default class UploadFile extends BaseCommand<'upload_file'> {
   static override description =
     `Shares a file or a directory with a group. It stays where it is, and members fetch it from your computer.
 
-The trackers get the file's name, size and checksums, but never its content. The command says how many other computers have a complete copy, so you know when you can turn this computer off. If a member keeps the group's files (mt keep), the first copy is made at once.
+The trackers get the file's name, size and checksums, but never its content. The command says how many other computers have a complete copy, so you know when you can turn this computer off. Members can go on fetching the file while this computer is on. A computer that keeps the group's files (mt keep) fetches it by itself.
 
 A directory is shared as one item, with everything in it. OS metadata such as .DS_Store is left out. A directory that contains a symbolic link or a special file is refused.
 

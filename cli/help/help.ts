@@ -60,6 +60,11 @@ class MtCommandHelp extends CommandHelp {
     return args.length === 0 ? undefined : args.map((arg) => [this.arg(arg), arg.description]);
   }
 
+  /** oclif indents the flags that have no letter, but not the first one in the list. So none is indented. */
+  protected override flagHelpLabel(flag: Command.Flag.Any, showOptions?: boolean): string {
+    return super.flagHelpLabel(flag, showOptions).trimStart();
+  }
+
   protected override defaultUsage(): string {
     return [this.command.id, ...usageOf(this.#class), '[flags]'].join(' ');
   }

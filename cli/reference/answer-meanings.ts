@@ -596,7 +596,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'programs.version': 'Its release; null unless it runs',
   'programs.message, store.message': 'What is wrong, for people; null if nothing is',
   restarts: 'How often the server has restarted it',
-  server_warnings: 'The warnings of `mt server status`; absent unless a server runs on this computer',
+  server_warnings: 'The warnings of `mt server status --no-packages`; absent unless a server runs on this computer',
   'warnings.code, server_warnings.code': 'A stable [code](errors.md#the-servers-warnings)',
   is_progressing: 'The missing files are arriving',
   is_passing: 'The problem usually ends by itself',
