@@ -120,6 +120,12 @@ async function cursorBeforeEdits(s: Scene): Promise<string> {
   return cursor;
 }
 
+async function followedDepartment(s: Scene): Promise<string> {
+  const department = await s.department();
+  await s.follow(department);
+  return department;
+}
+
 async function watchCopy(s: Scene): Promise<void> {
   await s.bob.member.agreeing('watch', s.copy, s.group);
   await s.bob.ok('wait');
@@ -231,6 +237,27 @@ export const CASES: readonly Case[] = [
     after((s) => archiveAll(s).then(() => s.openFiles(8_000)), purge),
   ),
   row(
+    'mt purge --earlier-versions, with the store',
+    'rm',
+    after(
+      (s) => withBob(s).then(() => editAll(s)),
+      (s) => settled(s, s.ann.ok('purge', s.files[0]!.path, '--earlier-versions', '--yes')),
+    ),
+  ),
+  row(
+    'mt add_member --follow, until a newcomer has the files',
+    'cp',
+    via(
+      (s) => s.department(),
+      (department, s) => s.follow(department),
+    ),
+  ),
+  row(
+    'mt remove_member of a followed department',
+    'ls',
+    via(followedDepartment, (department, s) => s.ann.member.agreeing('remove_member', department, 'eve')),
+  ),
+  row(
     'mt changes',
     'ls',
     via(cursorBeforeEdits, (cursor, s) => s.bob.ok('changes', '--after', cursor)),
@@ -279,10 +306,7 @@ export const CASES: readonly Case[] = [
   row(
     'mt remove_member',
     'ls',
-    after(
-      (s) => withBob(s).then(() => s.unsync(s.bob)),
-      (s) => s.ann.member.agreeing('remove_member', s.group, 'bob'),
-    ),
+    after(withBob, (s) => s.ann.member.agreeing('remove_member', s.group, 'bob')),
   ),
 
   row(

@@ -11,7 +11,7 @@ import { selectionOf } from '../../codec/selection.ts';
 import { Folder } from '../harness/folders.ts';
 import { basic, Gateway, linkTo, runTool, type Sent } from '../harness/gateway.ts';
 import { startMount } from '../harness/mounts.ts';
-import { createStoredGroup, startStore } from '../harness/store.ts';
+import { createStoredGroup, startStore, trackerd } from '../harness/store.ts';
 import { until } from '../harness/until.ts';
 import { DavApp } from '../harness/webdav.ts';
 import type { World } from '../harness/world.ts';
@@ -85,10 +85,23 @@ export class Scene {
     for (const folder of [this.bob, ...others]) await this.sync(folder);
   }
 
-  /** Stops a folder, and keeps its files. */
-  async unsync(folder: Folder): Promise<void> {
-    this.#synced.splice(this.#synced.indexOf(folder), 1);
-    await folder.ok('unsync', '--yes');
+  /** Makes a department with Eve in it. @returns its id. */
+  async department(): Promise<string> {
+    // While anybody can create an account, a group's owner cannot make it follow another.
+    const setRegistration = (who: string) => trackerd(this.#team.world, 'limits', '--registration', who);
+    await setRegistration('invited');
+    this.#cleanup.defer(async () => void (await setRegistration('open')));
+
+    const id = `${this.group}-department`;
+    await this.ann.member.ok('create_group', id, '--team');
+    await this.#admit(new Folder(this.#team.people.eve, id));
+    return id;
+  }
+
+  /** Has the group follow a department, and waits until Eve has the files. */
+  async follow(department: string): Promise<void> {
+    await this.ann.ok('add_member', '--from', department, '--follow', '--yes');
+    await this.sync(new Folder(this.#team.people.eve, this.group));
   }
 
   /** Waits until every folder and the store have Ann's changes. */
@@ -197,13 +210,13 @@ export class Scene {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#cleanup.disposeAsync();
     for (const folder of this.#synced) await folder.ok('unsync', '--yes');
-    for (const root of [this.copy, this.out, this.ann.root, ...this.#synced.map(({ root }) => root)])
+    for (const root of [this.copy, this.out, ...this.#synced.map(({ root }) => root)])
       rmSync(root, { recursive: true, force: true });
   }
 
   async #admit(folder: Folder): Promise<void> {
     await folder.ok('join_group');
-    await this.ann.ok('accept_request', folder.member.name);
+    await this.ann.member.ok('accept_request', folder.group, folder.member.name);
   }
 
   #adopt(child: ChildProcess): ChildProcess {

@@ -2,7 +2,8 @@
 import * as assert from 'uvu/assert';
 import type { Daemon, World } from './world.ts';
 
-async function trackerd(world: World, ...words: string[]): Promise<string> {
+/** Runs a subcommand of `mt trackerd`, which must succeed. @returns its JSON output. */
+export async function trackerd(world: World, ...words: string[]): Promise<string> {
   const program = world.spawn(words[0]!, world.bins.trackerd, [
     ...words,
     '--tracker-info',
