@@ -1,5 +1,6 @@
 // The parsers of what a bucket sends.
 import { ContentCipher, decodeTrailer, ObjectNames, openOwner, sealOwner } from '../../daemon/bucket/objects/format.ts';
+import { decodeHead, encodeHead } from '../../daemon/bucket/objects/part-format.ts';
 import { readListing, responseError } from '../../daemon/bucket/objects/s3-responses.ts';
 import { sampleOf } from '../daemon/bucket/objects/contents.ts';
 import { isDeclared, type Target } from './target.ts';
@@ -9,6 +10,9 @@ const DIRECTORY = '0'.repeat(32);
 const { bytes: PLAIN, content, trailer } = sampleOf(Buffer.from('hello'));
 const names = new ObjectNames(KEY, DIRECTORY);
 const cipher = new ContentCipher(KEY, DIRECTORY, content.hash);
+
+const PLACE = { family: '1'.repeat(32), isCoarse: false, salt: '2'.repeat(16) };
+const PART = { name: `p-${PLACE.salt}-${'3'.repeat(32)}`, size: PLAIN.length, objectSize: 4_096 };
 
 const LISTING = `<?xml version="1.0"?><ListBucketResult xmlns="urn:s3"><IsTruncated>true</IsTruncated>
 <NextContinuationToken>a&amp;b</NextContinuationToken><CommonPrefixes><Prefix>a/</Prefix></CommonPrefixes>
@@ -35,5 +39,6 @@ export const BUCKET_TARGETS: readonly Target[] = [
   target('segments', cipher.sealObject(PLAIN, 0, null), (bytes) => cipher.openSegments(bytes, 0, PLAIN.length)),
   target('sealed trailer', cipher.sealObject(Buffer.alloc(0), 0, trailer), (bytes) => cipher.openTrailer(bytes)),
   target('trailer', TRAILER, decodeTrailer),
+  target('head', encodeHead({ trailer, ...PLACE, parts: [PART] }), (bytes) => decodeHead(content, bytes)),
   target('owner', sealOwner(KEY, { fingerprint: 'f', token: 't' }), (bytes) => openOwner(KEY, bytes)),
 ];

@@ -35,4 +35,19 @@ test('a version that the trackers know, or that a snapshot needs, is not thinned
   assert.equal({ known, pinned }, { known: [], pinned: [] });
 });
 
+test('a purge of earlier versions spares an unlisted content that is newer than the version which stays', () => {
+  const purge = { purged: false, at_path: false, path_purged_at: NOW_MS - DAY_MS };
+  const retention = { undoDays: undefined, wallMs: NOW_MS, lowerBoundMs: NOW_MS };
+  const intentAt = (versionAtMs: number) =>
+    judge(
+      { hasObjects: 1, intent: null, retiredAtMs: null, versionAtMs },
+      { listing: listingOf(0), isPinned: false, purge },
+      retention,
+    ).intent;
+  assert.equal(
+    { older: intentAt(NOW_MS - 2 * DAY_MS), newer: intentAt(NOW_MS - MINUTE_MS) },
+    { older: 'purged', newer: null },
+  );
+});
+
 test.run();

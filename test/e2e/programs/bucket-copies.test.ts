@@ -30,7 +30,7 @@ async function copyBucket(
   const config = join(team.world.dir, 'rclone.conf');
   writeFileSync(config, sections.join('\n\n'));
   const env = { PATH: process.env.PATH, HOME: team.world.dir, RCLONE_CONFIG: config };
-  await promisify(execFile)('rclone', ['copy', ...flags, `second:${S3_BUCKET}`], { env });
+  await promisify(execFile)('rclone', ['copy', '--fast-list', '--checksum', ...flags, `second:${S3_BUCKET}`], { env });
 }
 
 async function fill(team: Team, s3: S3Program): Promise<void> {

@@ -227,6 +227,10 @@ export class Simulation {
     this.#save(this.files.get(made.hash) ?? made, path);
   }
 
+  saveAgain(file: File): void {
+    this.#save(file);
+  }
+
   readonly fileOf = (hash: Uint8Array): File => this.files.get(hexOf(hash))!;
 
   readonly actions = {
