@@ -166,7 +166,7 @@ export function describeServer({ gauge, gaugeBy }: Metrics, cache: ServerHealth)
   addOfBucket('up', "1 while requests to the store's bucket succeed", ({ problem }) => Number(problem === null));
   addOfBucket('is_owner', '1 while this server owns the bucket', ({ is_owner }) => Number(is_owner));
   addOfBucket('contents', 'Files and versions in the bucket', ({ contents }) => contents);
-  addOfBucket('size_bytes', 'Their size before encryption', ({ size }) => size);
+  addOfBucket('size_bytes', 'The size of their objects, with each shared part counted once', ({ size }) => size);
   addOfBucket('pending', 'Files and versions that are still to be stored', ({ pending }) => pending);
   addOfBucket('unlisted', 'Files in the bucket that no group lists', ({ unlisted }) => unlisted);
   addOfBucket('only_here', 'Current files that only the bucket has', ({ only_here }) => only_here);

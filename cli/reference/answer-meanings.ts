@@ -633,6 +633,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'server bucket.files':
     'The first 1,000 that are damaged, or to be deleted; of an export, the number of current files',
   'server bucket.path': 'The directory of the export',
+  'server bucket.is_pending': 'Some of the files are still in the bucket, and the store deletes them later',
   'server bucket.earlier': 'The number of earlier versions',
   'server bucket.missing': 'How many could not be read or written',
   'server bucket.files.group_id, server bucket.files.path': 'Where it was first stored; null if that cannot be read',

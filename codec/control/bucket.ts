@@ -96,7 +96,13 @@ export const bucketApi = {
   bucket_forget: change(
     // `created_at` selects one of the groups that have had the name.
     { group_id: v.nullable(idSchema), created_at: v.optional(countSchema), dry_run: v.boolean() },
-    v.strictObject({ contents: countSchema, size: countSchema, files: rowsOf(contentEntries) }),
+    v.strictObject({
+      contents: countSchema,
+      size: countSchema,
+      files: rowsOf(contentEntries),
+      /** The store has accepted the deletion, and finishes it later. */
+      is_pending: v.optional(v.literal(true)),
+    }),
   ),
 };
 export type BucketApi = typeof bucketApi;

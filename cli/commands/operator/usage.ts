@@ -16,7 +16,7 @@ export default class OperatorUsage extends OperatorCommand<'operator usage'> {
 
 The total includes the current files, their earlier versions, and the deleted files in the Trash. For a stored group, it counts only those earlier versions and deleted files that the store has.
 
-The column 'in store' shows the space that the group takes in the store's directory or bucket. That figure is at most 15 s old. A bucket holds equal files only once.`;
+The column 'in store' shows the space that the group takes in the store's directory or bucket. That figure is at most 15 s old. A bucket holds compressed files, and equal files or parts only once.`;
   static override examples = ['mt operator usage', 'mt operator usage --csv > usage.csv'];
   static override flags = CSV_FLAG;
   static override errors = LISTING_ERRORS;

@@ -139,6 +139,10 @@ take makes this server the one that may write there. check lists the bucket and 
     const listedText = mayBeListed
       ? ' Those that a group lists in its Trash or as a version stay for the undo period.'
       : '';
+    if (found.is_pending) {
+      const delay = 'That waits while requests fail, and for 21 minutes after a restore or mt server bucket take.';
+      return this.done(answer, `The store is deleting ${amount} from the bucket. ${delay}${listedText}`);
+    }
     if (isConfirmed) return this.done(answer, `Deleted ${amount} from the bucket.${listedText}`);
 
     const next = `Nothing was deleted. To delete ${amount}, which cannot be undone, add --yes.`;

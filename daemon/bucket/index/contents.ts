@@ -268,9 +268,9 @@ export class Contents {
     return this.#exists('unreviewed', `${SELECTIONS.unreviewed} AND failure IS NULL`);
   }
 
-  hasUndeletedPurged(): boolean {
+  hasUndeleted(intent: 'purged' | 'forgotten'): boolean {
     const isUndeleted = "state != 'deleting' OR failure IS NOT NULL OR dueAtMs = 0";
-    return this.#exists('doomed', `${SELECTIONS.doomed} AND intent = 'purged' AND (${isUndeleted})`);
+    return this.#exists('doomed', `${SELECTIONS.doomed} AND intent = '${intent}' AND (${isUndeleted})`);
   }
 
   totals(states: readonly ContentState[], standings?: readonly Standing[]): Totals {

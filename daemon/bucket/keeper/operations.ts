@@ -82,8 +82,8 @@ export async function check(
 }
 
 /**
- * Deletes the contents of the ended groups of one name or, with null, the unlisted contents of the others. An outage
- * only delays that. @throws MtError
+ * Deletes the contents of the ended groups of one name or, with null, the unlisted contents of the others. An outage,
+ * or a sweep that waits, only delays that. @throws MtError
  */
 export function forget(
   keeper: Keeper,
@@ -113,7 +113,8 @@ export function forget(
     for (const group of running) await group.runRound(() => markForgotten(group.context, selection));
     for (const group of running) await group.runSweeps();
     await keeper.destroyEnded();
-    return result;
+    const isPending = contexts.some(({ group }) => group.contents.hasUndeleted('forgotten'));
+    return isPending ? { ...result, is_pending: true } : result;
   });
 }
 

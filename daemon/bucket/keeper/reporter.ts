@@ -105,7 +105,7 @@ export class Reporter {
   #report(): Report {
     const { group, owner, health, archive } = this.#context;
     const { contents, progress } = group;
-    const isPurging = owner.isOwner !== false && contents.hasUndeletedPurged();
+    const isPurging = owner.isOwner !== false && contents.hasUndeleted('purged');
     const isUnreported = contents.hasUnreviewedChange() || contents.has('unclaimed');
     const situation = {
       ...progress,

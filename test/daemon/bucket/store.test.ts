@@ -16,11 +16,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { speedUpSchedules } from '../../../daemon/base/system/ticks.ts';
 import { failsWith } from '../../harness/fails-with.ts';
-import { S3Server } from '../../harness/s3-server.ts';
+import { S3Server, STORE_KEY } from '../../harness/s3-server.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import { LocalTeam } from '../local-team.ts';
 import { startBucketStore } from './local-store.ts';
+import { readPlainHead } from './objects/plain-reader.ts';
 
 const MIB = 2 ** 20;
 const CACHE_SIZE = 8 * MIB;
@@ -276,6 +277,31 @@ test('a check marks a refused content away, and none while the bucket refuses ev
 
   s3.fault = () => null;
   await until('it is repaired', async () => (await status()).damaged === 0);
+});
+
+test('versions share parts, a free refuses a lost and a corrupt one, and a repair heals every version', async () => {
+  const first = Buffer.from(randomBytes(1.5 * MIB).toString('hex'));
+  const second = Buffer.concat([first, Buffer.from('appended')]);
+  const { size: emptySize } = await status();
+  const head = (await storeFiles({ file: first })).find((key) => key.endsWith('.h'))!;
+  assert.is((await storeFiles({ file: second })).length, 3, 'a marker, a part and a head');
+  assert.ok((await status()).size - emptySize < first.length);
+
+  const { partKeys } = readPlainHead(Buffer.from(STORE_KEY, 'hex'), head, s3.objects.get(head)!);
+  const harms = [() => s3.objects.get(partKeys[0]!)!.fill(0, 20, 40), () => s3.objects.delete(partKeys[1]!)];
+  for (const harm of harms) {
+    const repair = Promise.withResolvers<null>();
+    s3.fault = ({ operation, key }) => (operation === 'PUT' && isOfContent(key) ? repair.promise : null);
+    harm();
+    await free('file').catch(() => {});
+    safety.ok(existsSync(pathOf('file')));
+    await until('both versions are away', async () => (await status()).damaged === 2);
+    repair.resolve(null);
+    await until('both are repaired', async () => (await status()).damaged === 0);
+  }
+  assert.is(await free('file'), 1);
+  safety.ok((await download('file', { version: 1 })).equals(first));
+  safety.ok((await download('file')).equals(second));
 });
 
 test('a purge deletes the objects of every version of its path, and no others', async () => {

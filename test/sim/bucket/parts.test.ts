@@ -5,7 +5,7 @@ import { brotliDecompressSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MINUTE_MS } from '../../../codec/time.ts';
-import { statusOf } from '../../../daemon/bucket/keeper/operations.ts';
+import { forget, statusOf } from '../../../daemon/bucket/keeper/operations.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Fault, familyOf, isPart } from './provider.ts';
 import { type File, type Scenario, Simulation, type Step } from './simulation.ts';
@@ -202,6 +202,19 @@ test('for 21 minutes after a takeover or a restore, no part is deleted', async (
   const waited = ['purge', minutes(19), expectParts(4), minutes(3), expectEmpty] as const;
   await story([save('ABCD'), 6_000], 'loseServer', 'take', ...waited);
   await story(save('ABCD'), 'backUp', ['restore', 15_000], ...waited);
+});
+
+test('forgetting an unlisted version just after a restore is reported as pending', async () => {
+  const pending: unknown[] = [];
+  const forgetUnlisted = async (run: Simulation): Promise<void> => {
+    const [server] = run.servers;
+    server!.ledger.forgotten.add(fileOf(run, 'ABCD'));
+    pending.push((await forget(server!.process!.keeper, { groupId: null, isDryRun: false })).is_pending);
+  };
+  const restored = ['backUp', save('ABCD'), ['restore', 15_000]] as const;
+  await story(...restored, forgetUnlisted, minutes(22), expectEmpty);
+  await story(...restored, minutes(22), forgetUnlisted, expectEmpty);
+  assert.equal(pending, [true, undefined]);
 });
 
 test('after a takeover, a head that the trackers expect and no listing shows is requested by name', async () => {

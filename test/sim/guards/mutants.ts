@@ -933,8 +933,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'shared parts: a family has no turns',
     file: 'daemon/bucket/keeper/turns.ts',
-    find: 'this.#queue.run(`family ${family}`, job, signal)',
-    replace: 'job()',
+    find: 'run(`family ',
+    replace: 'run(Math.random() + `family ',
     test: [PARTS, 'found during a sweep'],
   },
   {
