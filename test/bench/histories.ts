@@ -118,8 +118,8 @@ function* sqlite({ directory, draw, scale }: Stage, changedCount: number): Gener
   }
 }
 
-/** An ext4 image with a tree of sources and 20 MB of media. Each of its six versions gains 20 files. */
-function* image({ directory, scratch, draw, scale }: Stage, sizeMib: number): Generator<void> {
+/** An ext4 image with a tree of sources and 20 MB of media. Each version gains 20 files. */
+function* image({ directory, scratch, draw, scale }: Stage, sizeMib: number, versionCount: number): Generator<void> {
   const path = join(directory, 'disk.img');
   const root = join(scratch, 'root');
   for (let index = 0; index < 1_000 * scale; index++) write(join(root, `${index % 30}/${index}.c`), draw.source());
@@ -127,7 +127,7 @@ function* image({ directory, scratch, draw, scale }: Stage, sizeMib: number): Ge
   const size = `${Math.max(16, Math.ceil(sizeMib * scale))}M`;
   execFileSync('mke2fs', ['-q', '-t', 'ext4', '-b', '4096', '-d', root, path, size], { stdio: 'pipe' });
 
-  for (let day = 0; day < 6; day++) {
+  for (let day = 0; day < versionCount; day++) {
     const contents = [draw.noise(0.5 * MB * scale), ...draw.many(19, () => draw.source())];
     for (const [index, content] of contents.entries()) write(join(scratch, `${index}`), content);
     const input = [`mkdir day-${day}`, `cd day-${day}`, ...contents.map((_, index) => `write ${index} ${index}`)];
@@ -284,12 +284,12 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   csv,
   'sqlite-10': (stage) => sqlite(stage, 10),
   'sqlite-300': (stage) => sqlite(stage, 300),
-  image: (stage) => image(stage, 96),
+  image: (stage) => image(stage, 96, 6),
   xml,
   presentation,
   photos,
   tree: ({ directory, draw, scale }) => commits(draw, directory, 3_600 * scale),
-  sparse: (stage) => image(stage, 512),
+  sparse: (stage) => image(stage, 512, 2),
   log,
   tar,
   checkpoint,

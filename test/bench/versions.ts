@@ -15,7 +15,7 @@ import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../cli/client/daemon-client.ts';
 import { closing } from '../../codec/closing.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { MINUTE_MS } from '../../codec/time.ts';
+import { HOUR_MS } from '../../codec/time.ts';
 import { bucketFlags } from '../harness/bucket-team.ts';
 import { cheapenResticKey } from '../harness/cheap-restic-key.ts';
 import { DirectDrive } from '../harness/drive.ts';
@@ -240,10 +240,10 @@ async function measureReads({ team, bucket, daemon }: Site): Promise<void> {
     await fromLink('a', 0, RANGE_SIZE);
     await rangeFromDrive('d');
     bucket.s3.delayMs = Number(values['delay-ms']);
-    await measure('64 KiB through a link', () => fromLink('b', 5 * MIB, RANGE_SIZE));
-    await measure('10 MiB through a link', () => fromLink('c', 0, READ_FILE_SIZE));
     await measure('64 KiB through the drive', () => rangeFromDrive('e'));
     await measure('10 MiB through the drive', async () => assert.ok((await drive.read('lab/f')).equals(files.f!)));
+    await measure('64 KiB through a link', () => fromLink('b', 5 * MIB, RANGE_SIZE));
+    await measure('10 MiB through a link', () => fromLink('c', 0, READ_FILE_SIZE));
     await measure('mt free of such a file', () => bob.ok('free', 'lab', 'g'));
   } finally {
     drive.close();
@@ -260,7 +260,7 @@ await withComputers(async (add, world) => {
   const team = new StoredTeam(world, add);
   await team.found(...bucketFlags(team.server, s3.access()));
   const { socket } = await team.bob.ok<{ socket: string }>('status');
-  using daemon = closing(new DaemonClient(socket, MINUTE_MS));
+  using daemon = closing(new DaemonClient(socket, HOUR_MS));
   const site = { team, bucket, daemon };
   await settle(daemon);
   if (values.only === 'reads') return await measureReads(site);
