@@ -68,8 +68,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'following: a renamed value removes people',
     file: 'cluster/node/sign-on/departments.ts',
-    find: "isInUse ? 'gone' : 'missing'",
-    replace: "'gone'",
+    find: '(await Promise.all(wave)).includes(true)',
+    replace: '(await Promise.all(wave)).length > 0',
     test: [DEPARTMENTS, 'a renamed value removes nobody'],
   },
   // Data directories.
