@@ -288,6 +288,8 @@ export const LONGEST = files(
   'e2e/keep-watch/keeper-loss',
   'e2e/cli/web-folder',
   'e2e/cli/drive-journey',
+  'e2e/transfers/drive-saves',
+  'cli/drive/saves',
   'e2e/programs/packaged',
   'e2e/programs/git-install',
   'e2e/programs/windows',

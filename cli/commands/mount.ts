@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
@@ -5,8 +6,10 @@ import { notify } from '../../codec/system/desktop/desktop.ts';
 import { WEBDAV_CLIENT } from '../../codec/system/desktop/webdav-client.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import type { DriveView } from '../drive/file-system.ts';
+import { openSavesError, refusalText } from '../drive/open-files.ts';
 import { heavyReaderText } from '../drive/programs.ts';
 import { groupArg, hasFlag, optionalArg } from '../input/arguments.ts';
+import { hasPressedCtrlC } from '../input/ctrl-c.ts';
 import { applyTreeFlags, atFlag, cacheFlag, TREE_ERRORS } from '../read/options.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
@@ -19,11 +22,13 @@ interface Line {
 }
 
 export default class Mount extends BaseCommand<'mount'> {
-  static override description = `Shows a group, or all your groups, as a read-only drive, until you press Ctrl-C.
+  static override description = `Shows a group, or all your groups, as a drive, until you press Ctrl-C.
 
 Nothing is fetched until a program reads it, so a group may be larger than this disk. A group's snapshots are in its directory .mt-snapshots, which is not listed. On Linux it needs fuse3. Without a directory it only prints an address for any WebDAV client on this computer.
 
-With --all --at-login it returns, and the drive stays mounted in the background, also after each login, until --off. Its default place is ~/Drive, or M: on Windows. To edit a file, bring it into the folder with mt pin.`;
+With --all --at-login it returns, and the drive stays mounted in the background, also after each login, until --off. Its default place is ~/Drive, or M: on Windows.
+
+On Linux, programs can save in the drive of all groups, in each group for which you have run mt sync GROUP --in-drive. Everything else is read-only, and so is a second such drive. While a program has a file open for writing, --off and the first Ctrl-C are refused.`;
   static override examples = [
     'mt mount lab ~/lab-drive',
     { description: 'Each of your groups as a directory:', command: 'mt mount --all ~/Drive' },
@@ -44,7 +49,14 @@ With --all --at-login it returns, and the drive stays mounted in the background,
     at: atFlag,
     cache: cacheFlag,
   };
-  static override errors = [...TREE_ERRORS, 'PATH_NOT_FOUND', 'PERMISSION', 'DESTINATION_EXISTS', 'DISK_FULL'] as const;
+  static override errors = [
+    ...TREE_ERRORS,
+    'PATH_NOT_FOUND',
+    'PERMISSION',
+    'DESTINATION_EXISTS',
+    'DISK_FULL',
+    'NEEDS_ATTENTION',
+  ] as const;
 
   #lastWarning = { message: '', atMs: 0 };
 
@@ -65,7 +77,9 @@ With --all --at-login it returns, and the drive stays mounted in the background,
       signal: this.signal,
       onReady: (drive) => this.#announce(view, drive),
       onWarning: (error) => this.#warnOf(error),
-      onHeavyReader: (program) => this.#reportHeavyReader(program),
+      onRefusal: (reason) => this.#warnAndNotify(refusalText(reason)),
+      onHeavyReader: (program) => this.#warnAndNotify(heavyReaderText(program)),
+      beforeUnmount: (drive) => this.#refuseFirstCtrlC(drive),
     });
   }
 
@@ -77,7 +91,7 @@ With --all --at-login it returns, and the drive stays mounted in the background,
     const place = directory === undefined ? null : this.#placeOf(directory);
     const request = { socket: this.socket!, place, folders: await this.folders(), signal: this.signal };
     const { path, warning } = await turnDriveOn(request);
-    const text = `Your groups are mounted read-only at ${escapeForTerminal(path)}. To end that: mt mount --off`;
+    const text = `Your groups are mounted at ${escapeForTerminal(path)}. To end that: mt mount --off`;
     this.done({ drive: { path, state: 'mounted' } }, text);
     if (warning) this.warning(warning);
   }
@@ -120,20 +134,29 @@ With --all --at-login it returns, and the drive stays mounted in the background,
     return { view: { kind: 'all' }, directory: args.directory };
   }
 
-  #announce(view: DriveView, { url, directory }: { url: string; directory: string | null }): void {
+  #announce(view: DriveView, drive: { url: string; directory: string | null; takesSaves: boolean }): void {
+    const { url, directory, takesSaves } = drive;
     const group = view.kind === 'group' ? view : null;
     const json = group ? { url, group_id: group.groupId, directory, revision: group.revision } : { url, directory };
     let what = group?.groupId ?? 'The drive of all your groups';
     if (group && group.revision !== null) what += `, as it was at r${group.revision},`;
     if (directory === null) this.printVerbatim(json, url);
-    else this.done(json, `${what} is mounted read-only at ${escapeForTerminal(directory)}.`);
+    else this.done(json, `${what} is mounted${takesSaves ? '' : ' read-only'} at ${escapeForTerminal(directory)}.`);
     this.note(directory ? 'Press Ctrl-C to unmount it.' : `${what} is at this WebDAV address until you press Ctrl-C.`);
   }
 
-  #reportHeavyReader(program: string): void {
-    const text = heavyReaderText(escapeForTerminal(program));
-    this.warning(text);
-    notify(text);
+  #warnAndNotify(text: string): void {
+    this.warning(escapeForTerminal(text));
+    notify(escapeForTerminal(text));
+  }
+
+  /** Waits for a further signal if Ctrl-C would cut off a program's save. */
+  async #refuseFirstCtrlC(drive: string): Promise<void> {
+    const error = hasPressedCtrlC() && openSavesError(drive);
+    if (!error) return;
+    const next = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((signal) => once(process, signal)));
+    this.warning(escapeForTerminal(`${error.message}. Press Ctrl-C again to unmount it anyway.`), { isUrgent: true });
+    await next;
   }
 
   #placeOf(typed: string): string {

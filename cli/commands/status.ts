@@ -10,7 +10,7 @@ import { signOnNotice } from '../client/sign-on.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
-import { driveStatusOf } from '../drive/login/records.ts';
+import { asShown, driveStatusOf } from '../drive/login/records.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { folderFacts } from '../render/folders.ts';
 import { deletionLines } from '../render/large-deletions.ts';
@@ -72,7 +72,7 @@ It also works when no tracker answers. On a server, it shows the server's warnin
         keyValueTable([
           ...rows(status, gateway?.url ?? null),
           ...driveRows(drive),
-          ...folderFacts(folders),
+          ...folderFacts(folders.map((folder) => asShown(folder, this.socket!))),
           ...(links ?? []).map(linkRow),
           ...serverRows(serverWarnings),
         ]),

@@ -1,10 +1,16 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { hasCause } from '../../codec/causes/causes.ts';
 import type { FolderRow, Selection } from '../../codec/control/folder-api.ts';
 import type { DirectoryComparison, FirstSyncPreview } from '../../codec/control/preview-api.ts';
 import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
+import { NO_PATH } from '../../codec/group-path.ts';
 import { SELECTED_PATHS_MAX } from '../../codec/limits.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { canSaveInDrive, requireDriveSaves } from '../../codec/system/desktop/fuse.ts';
+import { hiddenFoldersDir } from '../../codec/system/files/hidden-folders.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import { intentOf, noActionSentence } from '../../codec/text/action-words.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
@@ -14,7 +20,8 @@ import { nullOnFailure } from '../client/null-on-failure.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
-import { readDrivePath } from '../drive/login/records.ts';
+import { asShown, readDrivePath } from '../drive/login/records.ts';
+import { hasSavingDrive } from '../drive/saves-lock.ts';
 import { explicitGroupArg, optionalArg, positionalsOf, requireNotHomeOrRoot } from '../input/arguments.ts';
 import { readGroupPath } from '../input/group-paths.ts';
 import { type FolderChange, type GuardAction, readSyncAction, type TypedSelection } from '../input/sync-action.ts';
@@ -63,6 +70,8 @@ In a group made with --team, every member may edit every file. Otherwise only a 
 
 --only, --skip and --all replace this computer's selection; mt pin and mt free change a part of it. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
 
+On Linux, --in-drive lets programs save in the drive instead of a folder, so the group may be larger than this disk. The saves go into a hidden folder, ~/.mt-drive/GROUP, and sync from there. An existing folder moves there with its files, and naming a directory moves it out again.
+
 The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days. The guard is on by default in a team group. A reader can use --undo at any time, to give up the edits that they may not publish.
 
 A file that may be private waits, as when a git checkout removes its line from a .gitignore. --confirm PATH… publishes the waiting files at or below those paths. At a terminal, --confirm alone lists all waiting files, and asks. Without a terminal, it releases only the guard's hold, even with --yes.
@@ -76,6 +85,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     { description: 'List the synced folders:', command: 'mt sync' },
     { description: 'Show one folder in detail:', command: 'mt sync lab' },
     { description: 'Keep a large directory off this computer:', command: 'mt sync lab --skip video/raw' },
+    { description: 'Work on a large group in the drive:', command: 'mt sync lab --in-drive' },
     { description: 'Stop transfers until --resume:', command: 'mt sync lab --pause' },
     { description: 'Take back a mass deletion that the guard has held:', command: 'mt sync lab --undo' },
     { description: 'Publish a file that waits:', command: 'mt sync lab --confirm docs/plan.txt' },
@@ -88,6 +98,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     only: Flags.string({ description: 'Sync only these paths', multiple: true, helpValue: 'PATH' }),
     skip: Flags.string({ description: 'Do not sync these paths', multiple: true, helpValue: 'PATH' }),
     all: Flags.boolean({ description: 'Sync everything again' }),
+    'in-drive': Flags.boolean({ description: 'Save in the drive, and fetch only what is opened' }),
     pause: Flags.boolean({ description: 'Stop transfers in both directions' }),
     resume: Flags.boolean({ description: 'Continue after --pause' }),
     guard: Flags.option({ description: 'Hold back mass changes', options: ['on', 'off'] as const })(),
@@ -120,6 +131,8 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
         return await this.#list();
       case 'show':
         return await this.#show(action.group_id);
+      case 'in-drive':
+        return await this.#syncInDrive(action.group_id, flags.yes);
       case 'dry-run':
         return await this.#dryRun(action.group_id, action.directory);
       case 'archive-limit':
@@ -168,6 +181,24 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       await this.#explainEditRights(group_id, synced.new_sync && !isConfirmed);
       await this.#setUpBackground(isConfirmed);
     }
+  }
+
+  /** Starts the group's hidden folder, or moves its folder there, and mounts the drive if there is none. */
+  async #syncInDrive(group_id: string, isConfirmed: boolean): Promise<void> {
+    requireDriveSaves();
+    const path = join(hiddenFoldersDir(process.env), group_id);
+    const hasFiles = (orNull(() => readdirSync(path)) ?? []).length > 0;
+    const selection = { only: [NO_PATH], skip: [] };
+    const first = hasFiles ? await this.#prepareFirstSync({ group_id, path, selection }, isConfirmed) : null;
+    const yes = isConfirmed || first?.isAgreed === true;
+    const synced = await this.rpc('sync_in_drive', { group_id, path, yes }, { unbounded: true });
+
+    if (!hasSavingDrive(this.socket!)) await this.#mountDrive();
+    const drive = readDrivePath(this.socket!);
+    const where = drive === null ? 'the drive' : escapeForTerminal(join(drive, group_id));
+    this.done(synced, `Programs can now save ${group_id}'s files in ${where}. See its status: mt sync ${group_id}`);
+    await this.#explainEditRights(group_id, synced.new_sync && !isConfirmed);
+    await this.#setUpBackground(isConfirmed);
   }
 
   /** Starts the status icon at a desktop, and offers to start the daemon at login. */
@@ -296,11 +327,15 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   ): Promise<Selection | null> {
     const { offer } = fetch;
     const problem = firstFetchText(group_id, fetch);
-    const advice = `See the sizes with mt ls ${group_id} /, and choose with --only or --skip. mt mount reads a group without syncing it.`;
+    const inDrive = canSaveInDrive()
+      ? `To work on all of it in the drive instead: mt sync ${group_id} --in-drive`
+      : null;
+    const advice = `See the sizes with mt ls ${group_id} /, and choose with --only or --skip. ${inDrive ?? 'mt mount reads a group without syncing it.'}`;
     const fitting = offer && escapeForTerminal(selectionOfferText(offer));
     if (!mayAsk) {
       const command = offer && `mt sync ${group_id} ${quoteForShell(path)} ${selectionFlags(offer.selection)}`;
       this.warning(`${problem} ${fitting ? `${fitting} To sync that: ${command}` : advice}`);
+      if (fitting && inDrive) this.warning(inDrive);
       return null;
     }
     if (!fitting) {
@@ -310,13 +345,13 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
 
     const { defaultDrivePath } = await import('../drive/login/switch.ts');
     const drive = readDrivePath(this.socket!);
-    const rest = drive ? `the drive ${drive}` : `a read-only drive at ${defaultDrivePath()}, mounted from now on`;
+    const rest = drive ? `the drive ${drive}` : `a drive at ${defaultDrivePath()}, mounted from now on`;
     const lines = [problem, fitting, escapeForTerminal(`You see the rest in ${rest}.`)];
     await this.doubleCheck([...lines, `For another choice, answer n. ${advice}`], 'Sync that selection?');
     return offer.selection;
   }
 
-  /** Mounts the drive that was offered with a selection. The folder syncs without it, so a failure is a warning. */
+  /** Mounts the drive in the background. The folder syncs without it, so a failure is a warning. */
   async #mountDrive(): Promise<void> {
     const { turnDriveOn } = await import('../drive/login/switch.ts');
     try {
@@ -364,7 +399,12 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const folders = (await this.rpc('list_folders', {})).folders.filter(({ mode }) => mode === 'two-way');
     if (folders.length === 0) this.note('No folder is synced. Start with: mt sync <group_id> <directory>');
     const copies = this.globals.json ? [] : await Promise.all(folders.map((folder) => copiesOf(this.rpc, folder)));
-    this.printResult({ synced: folders.map(syncedRow) }, () => folderList(folders, copies));
+    this.printResult({ synced: folders.map(syncedRow) }, () =>
+      folderList(
+        folders.map((folder) => asShown(folder, this.socket!)),
+        copies,
+      ),
+    );
   }
 
   async #show(group_id: string): Promise<void> {
@@ -376,7 +416,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const ignored_uploads = copies ? await ignoredUploadsOf(this.rpc, group_id) : [];
     this.printResult(
       { ...folder, single_copy, single_holders, ...(ignored_uploads.length > 0 && { ignored_uploads }) },
-      () => folderDetails(folder, copies),
+      () => folderDetails(asShown(folder, this.socket!), copies, folder.in_drive && folder.path),
     );
     if (ignored_uploads.length > 0) this.warning(escapeForTerminal(describeIgnoredUploads(group_id, ignored_uploads)));
     const isFull = folder.troubles.some((trouble) => hasCause(trouble, 'no_space', 'disk_full'));

@@ -6,7 +6,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 export default class Unsync extends LeavingCommand<'unsync'> {
   static override description = `Stops syncing a group's folder. Changes are no longer sent or received.
 
-The files stay on this computer, and members can still fetch them from it. mt stop_share ends that.
+The files stay on this computer, and members can still fetch them from it. mt stop_share ends that. The hidden folder of mt sync --in-drive becomes a visible directory, which the command names.
 
 If some of the files are not published, or no other computer has them, it names them and asks. It also asks if it cannot check that, as while the server does not answer. Without a terminal, that needs --yes.`;
   static override examples = ['mt unsync lab'];

@@ -1,66 +1,55 @@
-// The drive as a file system: inodes and handles over its directories. It knows nothing of the kernel's device.
+// The drive as a file system: lookups, listings and handles. It knows nothing of the kernel's device.
 //
-// An inode is one version of one path, and never changes. So the kernel may keep its attributes and pages, and an open
-// file keeps its version. Only names expire.
-import { hash } from 'node:crypto';
+// A group with a hidden folder shows that folder's disk, and beside it the entries that the disk lacks. Every other
+// group shows the trackers' tree, read-only. saves.ts has the calls that change something.
+import * as fs from 'node:fs';
+import { promisify } from 'node:util';
+import * as v from 'valibot';
 import type { ByteRange } from '../../codec/content/file-tree.ts';
+import type { FileEntry } from '../../codec/control/drive-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { join } from '../../codec/group-path.ts';
+import { idSchema } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { CallError } from './call-error.ts';
 import type { DaemonLink } from './daemon-link.ts';
-import { AllGroups, type Directory, directoryEntry, type Entry, GroupDirectory } from './directories.ts';
+import { AllGroups, type Directory, GroupDirectory } from './directories.ts';
 import type { Feed } from './feed.ts';
+import { type HiddenFolders, isPrivateName, type Place, placeOf } from './hidden-folders.ts';
+import { type Listing, listFolder, listGroups, listTree } from './listings.ts';
+import { type FileHandle, MODES, modeOf, NAME_VALID_S, type Node, Nodes, type Owner, type Seen } from './nodes.ts';
 import { OpenFile } from './open-file.ts';
 import { Prefetcher } from './prefetcher.ts';
 import { isIndexer, type Programs } from './programs.ts';
-import { type Attributes, type DirectoryRow, type ERRNO, type Found, ROOT_ID, rowSizeOf } from './protocol.ts';
+import { type Attributes, type DirectoryRow, type Found, type NewAttributes, rowSizeOf } from './protocol.ts';
+import { isWriting, type Named, openFile, Saves } from './saves.ts';
 
-/**
- * The kernel looks a name up again after this time, which bounds how late a change shows. That costs no request to the
- * daemon. Invalidating names instead would detach the working directories of programs.
- */
-const NAME_VALID_S = 1;
-const MODES = { directory: 0o040755, link: 0o120777, file: 0o100644, executable: 0o100755 };
+const { O_RDONLY, W_OK, X_OK } = fs.constants;
 
 /** What a drive shows. A null `revision` is the newest. */
 export type DriveView =
   { readonly kind: 'all' } | { readonly kind: 'group'; readonly groupId: string; readonly revision: number | null };
 
-/** An ordinary failure of a system call, which needs no explanation. */
-export class CallError extends Error {
-  readonly errno: keyof typeof ERRNO;
-
-  constructor(errno: keyof typeof ERRNO) {
-    super(errno);
-    this.errno = errno;
-  }
-}
-
 export interface FileSystemOptions {
   readonly link: DaemonLink;
   readonly view: DriveView;
-  readonly owner: { readonly uid: number; readonly gid: number };
+  readonly owner: Owner;
   readonly programs: Programs;
+  /** Null for a drive that takes no saves. Only a drive of all groups can. */
+  readonly folders: HiddenFolders | null;
 }
 
-interface Inode {
-  readonly parent: Directory;
-  entry: Entry;
-  /** How often the kernel was given the inode, less what it has forgotten. */
-  lookups: number;
-}
-
-interface FileHandle {
+/** A name in a directory of the kernel. */
+export interface Name {
   readonly nodeId: number;
-  readonly file: OpenFile;
-  readonly program: string;
+  readonly name: string;
 }
 
 interface DirectoryHandle {
-  readonly nodeId: number;
-  readonly directory: Directory;
+  readonly node: Node;
   /** One listing, as of the last read from the start. */
-  entries: readonly Entry[];
-  epoch: number;
+  listing: Listing;
+  isRead: boolean;
 }
 
 export class FileSystem {
@@ -68,82 +57,171 @@ export class FileSystem {
   onOutdated: (nodeIds: readonly number[]) => void = () => {};
   readonly #options: FileSystemOptions;
   readonly #root: Directory;
-  readonly #mountedAt = directoryEntry('', Date.now());
-  readonly #inodes = new Map<number, Inode>();
-  /** The inodes of which the kernel may have pages. */
-  readonly #cached = new Set<number>();
+  readonly #nodes: Nodes;
+  readonly #folders: HiddenFolders | null;
+  readonly #savesIfAny: Saves | null;
+  /** The versions of which the kernel may have pages. */
+  readonly #cached = new Set<Node>();
   readonly #files = new Map<number, FileHandle>();
   readonly #listings = new Map<number, DirectoryHandle>();
   readonly #prefetcher = new Prefetcher();
   #lastHandle = 0;
 
   constructor(options: FileSystemOptions) {
-    const { link, view } = options;
+    const { link, view, owner, folders } = options;
     const context = { link, onFeedEnd: (feed: Feed) => this.#onFeedEnd(feed) };
     this.#options = options;
+    this.#nodes = new Nodes(owner);
+    this.#folders = folders;
+    this.#savesIfAny = folders && new Saves(folders, this.#nodes, owner);
     this.#root =
       view.kind === 'all' ? new AllGroups(context) : GroupDirectory.root(context, view.groupId, view.revision);
   }
 
   async lookup(parentId: number, name: string): Promise<Found> {
-    const parent = this.#directory(parentId);
-    const entry = await parent.find(name);
+    const parent = this.#nodes.get(parentId);
+    const place = this.#placeOf(parent, name);
+    const seen = place && (await this.#findInFolder({ parent, name }, place));
+    if (seen) return this.#give(parent, name, seen);
+
+    const directory = this.#treeOf(parent);
+    const entry = await directory.find(name);
     if (!entry) throw new CallError('ENOENT');
-    return this.#give(parent, entry);
+    return this.#give(parent, name, entry, directory.isCurrent(entry));
   }
 
   forget(nodeId: number, count: number): void {
-    const inode = this.#inodes.get(nodeId);
-    if (!inode) return;
-    inode.lookups -= count;
-    if (inode.lookups > 0) return;
-    if (inode.entry.kind === 'directory') this.#directory(nodeId).drop();
-    this.#inodes.delete(nodeId);
-    this.#cached.delete(nodeId);
+    const node = this.#nodes.forget(nodeId, count);
+    if (!node) return;
+    if (node.entry?.kind === 'directory') this.#treeOf(node).drop();
+    this.#cached.delete(node);
   }
 
   attributes(nodeId: number): Attributes {
-    return this.#attributesOf(nodeId, nodeId === ROOT_ID ? this.#mountedAt : this.#inode(nodeId).entry);
+    const node = this.#nodes.get(nodeId);
+    return this.#nodes.attributesOf(node, this.#stat(node));
   }
 
   target(nodeId: number): string {
-    const { entry } = this.#inode(nodeId);
-    if (entry.kind !== 'link') throw new CallError('EIO');
-    return entry.target;
+    const node = this.#nodes.get(nodeId);
+    if (!node.entry) return fs.readlinkSync(this.#folders!.requireFile(node).diskPath);
+    if (node.entry.kind !== 'link') throw new CallError('EIO');
+    return node.entry.target;
   }
 
-  open(nodeId: number, threadId: number): { handle: number; keepsCache: boolean } {
-    const { parent, entry } = this.#inode(nodeId);
-    if (entry.kind !== 'file' || !(parent instanceof GroupDirectory)) throw new CallError('EIO');
-    const { view, programs } = this.#options;
-    // Only `--at` promises the nearest older version.
-    if (entry.thinned && (view.kind === 'all' || view.revision === null)) {
-      throw new MtError('NO_SUCH_FILE', `The history no longer has this version of "${join(parent.path, entry.name)}"`);
+  /** Answers access(2), which a mount that takes saves leaves to the file system. */
+  async access(nodeId: number, mask: number): Promise<void> {
+    const node = this.#nodes.get(nodeId);
+    if (mask & W_OK) {
+      const place = this.#folders && placeOf(node);
+      if (!place || !(await this.#folders!.find(place))?.is_writable) throw new CallError('EROFS');
     }
-    const program = programs.nameOf(threadId);
-    const file = new OpenFile(parent, entry, isIndexer(program) ? null : this.#prefetcher);
-    this.#files.set(++this.#lastHandle, { nodeId, file, program });
-    return { handle: this.#lastHandle, keepsCache: this.#cached.has(nodeId) };
+    if (!node.entry) fs.accessSync(this.#folders!.requireFile(node).diskPath, mask);
+    else if (mask & X_OK && !(modeOf(node.entry) & 0o100)) throw new CallError('EACCES');
+  }
+
+  /** Returns the space of the disk that takes a node's saves; null without one. */
+  space(nodeId: number): fs.StatsFs | null {
+    const directory = this.#folders?.diskOf(placeOf(this.#nodes.get(nodeId))?.groupId);
+    return directory === undefined ? null : orNull(() => fs.statfsSync(directory));
+  }
+
+  async open(nodeId: number, threadId: number, flags = O_RDONLY): Promise<{ handle: number; keepsCache: boolean }> {
+    const node = this.#nodes.get(nodeId);
+    if (isWriting(flags)) {
+      const source = await this.#saves.open(node, flags);
+      return { handle: this.#register({ node, program: '', isWriter: true, source }), keepsCache: false };
+    }
+
+    if (node.entry) {
+      const program = this.#options.programs.nameOf(threadId);
+      const source = await this.#readerOf(node, program);
+      // A program may have opened the file for writing meanwhile.
+      if (node.entry)
+        return {
+          handle: this.#register({ node, program, isWriter: false, source }),
+          keepsCache: this.#cached.has(node),
+        };
+    }
+
+    const source = openFile(this.#folders!, node, O_RDONLY);
+    const { ctimeMs } = fs.fstatSync(source);
+    const keepsCache = node.cachedAtMs === ctimeMs;
+    node.cachedAtMs = ctimeMs;
+    return { handle: this.#register({ node, program: '', isWriter: false, source }), keepsCache };
   }
 
   /** Returns the whole range, up to the end of the file. The kernel would take a shorter result for that end. */
   async read(handle: number, range: ByteRange): Promise<Uint8Array> {
-    const opened = this.#files.get(handle);
-    if (!opened) throw new CallError('ESTALE');
-    const { nodeId, file, program } = opened;
-    const bytes = await file.read(range).catch((error: unknown) => {
+    const opened = this.#opened(handle);
+    const { node, source, program } = opened;
+    if (typeof source === 'number') {
+      const bytes = Buffer.allocUnsafe(range.length);
+      return bytes.subarray(0, fs.readSync(source, bytes, 0, range.length, range.first));
+    }
+
+    const bytes = await source.read(range).catch((error: unknown) => {
       throw isIndexer(program) ? new CallError('EACCES') : error;
     });
-    this.#cached.add(nodeId);
-    this.#options.programs.onRead(program, { nodeId, size: bytes.length });
+    if (opened.source !== source) return await this.read(handle, range);
+    this.#cached.add(node);
+    this.#options.programs.onRead(program, { nodeId: node.id, size: bytes.length });
     return bytes;
+  }
+
+  /** @returns how many bytes were written. */
+  write(handle: number, offset: number, bytes: Uint8Array): number {
+    return fs.writeSync(this.#opened(handle).source as number, bytes, 0, bytes.length, offset);
+  }
+
+  async flush(handle: number, isDataOnly: boolean): Promise<void> {
+    const { source } = this.#opened(handle);
+    if (typeof source === 'number') await promisify(isDataOnly ? fs.fdatasync : fs.fsync)(source);
+  }
+
+  async flushDirectory(nodeId: number): Promise<void> {
+    const place = this.#placeOf(this.#nodes.get(nodeId));
+    if (!this.#folders?.stat(place)?.isDirectory()) return;
+    await using directory = await fs.promises.open(this.#folders.diskPathOf(place!)!);
+    await directory.sync();
+  }
+
+  async create(at: Name, options: { mode: number; flags: number }): Promise<{ found: Found; handle: number }> {
+    const named = this.#named(at);
+    const source = await this.#saves.create(named, options);
+    const found = this.#give(named.parent, named.name, fs.fstatSync(source));
+    const node = this.#nodes.get(found.attributes.id);
+    return { found, handle: this.#register({ node, program: '', isWriter: true, source }) };
+  }
+
+  async makeDirectory(at: Name, mode: number): Promise<Found> {
+    const named = this.#named(at);
+    return this.#give(named.parent, named.name, await this.#saves.makeDirectory(named, mode));
+  }
+
+  async makeSymlink(at: Name, target: string): Promise<Found> {
+    const named = this.#named(at);
+    return this.#give(named.parent, named.name, await this.#saves.makeSymlink(named, target));
+  }
+
+  async remove(at: Name, isDirectory: boolean): Promise<void> {
+    await this.#saves.remove(this.#named(at), isDirectory);
+  }
+
+  async rename(from: Name, to: Name, flags = 0): Promise<void> {
+    await this.#saves.rename(this.#named(from), this.#named(to), flags);
+  }
+
+  async setAttributes(nodeId: number, attributes: NewAttributes): Promise<Attributes> {
+    await this.#saves.setAttributes(this.#nodes.get(nodeId), attributes);
+    return this.attributes(nodeId);
   }
 
   /** Lists the directory at once, because some programs take a failure of `readdir` for its end. */
   async openDirectory(nodeId: number): Promise<number> {
-    const directory = this.#directory(nodeId);
-    const listing = await listingOf(directory);
-    this.#listings.set(++this.#lastHandle, { nodeId, directory, ...listing });
+    const node = this.#nodes.get(nodeId);
+    const listing = await this.#list(node);
+    this.#listings.set(++this.#lastHandle, { node, listing, isRead: false });
     return this.#lastHandle;
   }
 
@@ -151,95 +229,155 @@ export class FileSystem {
   async readDirectory(handle: number, { offset, size }: { offset: number; size: number }): Promise<DirectoryRow[]> {
     const opened = this.#listings.get(handle);
     if (!opened) throw new CallError('ESTALE');
-    const { nodeId, directory } = opened;
-    if (offset === 0) Object.assign(opened, await listingOf(directory));
-    if (opened.epoch !== directory.feed.epoch && offset > 0) throw new CallError('ESTALE');
+    const { node } = opened;
+    if (offset === 0 && (opened.isRead || !opened.listing.isFresh())) opened.listing = await this.#list(node);
+    opened.isRead = true;
+    const { listing } = opened;
+    if (offset > 0 && listing.isRevoked()) throw new CallError('ESTALE');
 
     const rows: DirectoryRow[] = [];
-    for (let index = offset, free = size; index < opened.entries.length + 2; index++) {
-      const entry = opened.entries[index - 2];
-      const name = entry?.name ?? '.'.repeat(index + 1);
+    for (let index = offset, free = size; index < listing.names.length + 2; index++) {
+      const name = listing.names[index - 2] ?? '.'.repeat(index + 1);
       free -= rowSizeOf(name);
       if (free < 0) break;
-      rows.push(entry ? this.#rowOf(directory, entry) : { name, id: nodeId, mode: MODES.directory, found: null });
+      if (index < 2) rows.push({ name, id: node.inode, mode: MODES.directory, found: null });
+      else rows.push(this.#rowOf(node, name, listing));
     }
     return rows;
   }
 
   release(handle: number): void {
-    this.#files.get(handle)?.file.close();
+    const opened = this.#files.get(handle);
     this.#files.delete(handle);
     this.#listings.delete(handle);
+    if (!opened) return;
+    opened.node.handles!.delete(opened);
+    if (typeof opened.source === 'number') fs.closeSync(opened.source);
+    else opened.source.close();
   }
 
   close(): void {
-    for (const handle of this.#files.keys()) this.release(handle);
+    for (const handle of this.#files.keys()) orNull(() => this.release(handle));
     this.#prefetcher.clear();
+  }
+
+  /** @returns null if the trackers' tree is to be shown there. @throws CallError ENOENT */
+  async #findInFolder(named: Named, place: Place): Promise<Seen | null> {
+    const folders = this.#folders!;
+    // A group's own name is always asked about, because that shows when its folder has moved or ended.
+    const isGroup = place.path === '';
+    if (isGroup && !v.is(idSchema, place.groupId)) return null;
+    if (isPrivateName(named.name)) throw new CallError('ENOENT');
+    const stats = isGroup ? null : folders.stat(place);
+    if (stats) return stats;
+
+    const answer = await folders.find(place);
+    if (!answer) return null;
+    // The file may have arrived meanwhile.
+    const seen = folders.stat(place) ?? answer.entries[0];
+    if (seen) return seen;
+    if (isGroup) return null;
+    this.#saves.freeName = answer.may_create ? named : null;
+    throw new CallError('ENOENT');
+  }
+
+  async #list(node: Node): Promise<Listing> {
+    const tree = this.#treeOf(node);
+    const folders = this.#folders;
+    if (folders && !node.parent) return await listGroups(folders, tree);
+    const place = this.#placeOf(node);
+    return (place && (await listFolder(folders!, this.#saves, place))) ?? (await listTree(tree));
+  }
+
+  #rowOf(parent: Node, name: string, listing: Listing): DirectoryRow {
+    const { seen, isCurrent } = listing.find(name);
+    const found = isCurrent ? this.#give(parent, name, seen) : null;
+    return { name, id: found?.attributes.inode ?? this.#nodes.inodeOf(parent, name, seen), mode: modeOf(seen), found };
+  }
+
+  async #readerOf(node: Node, program: string): Promise<OpenFile> {
+    const directory = this.#treeOf(node.parent!);
+    if (node.entry?.kind !== 'file' || !(directory instanceof GroupDirectory)) throw new CallError('EIO');
+    let entry: FileEntry = node.entry;
+
+    const place = this.#placeOf(node.parent!, node.name);
+    if (place && this.#folders!.diskPathOf(place) !== null) {
+      // The kernel still has the name of a file that has been saved or fetched since.
+      if (this.#folders!.stat(place)) throw new CallError('ESTALE');
+      // The prefetcher knows the files by the entries of the trackers' listing.
+      const listed = await directory.find(entry.name);
+      if (listed?.kind === 'file' && listed.hash === entry.hash && listed.offset === entry.offset) entry = listed;
+    }
+
+    // Only `--at` promises the nearest older version.
+    const { view } = this.#options;
+    if (entry.thinned && (view.kind === 'all' || view.revision === null)) {
+      const path = join(directory.path, entry.name);
+      throw new MtError('NO_SUCH_FILE', `The history no longer has this version of "${path}"`);
+    }
+    return new OpenFile(directory, entry, isIndexer(program) ? null : this.#prefetcher);
+  }
+
+  #stat(node: Node): Seen {
+    if (node.entry?.kind === 'directory') {
+      const stats = this.#folders?.stat(placeOf(node));
+      return stats?.isDirectory() ? stats : node.entry;
+    }
+    if (node.entry) return node.entry;
+    // An open file may have lost its name.
+    const [handle] = node.handles ?? [];
+    return handle ? fs.fstatSync(handle.source as number) : this.#folders!.requireFile(node).stats;
   }
 
   #onFeedEnd(feed: Feed): void {
     this.#prefetcher.clear();
-    const open = [...this.#files.values()].filter(({ file }) => file.directory.feed === feed);
-    for (const { file } of open) file.stopStream();
-    // Open files come first. Any other loses its pages at the latest when it is opened.
-    const cached = [...this.#cached].filter((id) => this.#inodes.get(id)?.parent.feed === feed);
-    for (const id of cached) this.#cached.delete(id);
-    this.onOutdated([...new Set([...open.map(({ nodeId }) => nodeId), ...cached])]);
-  }
-
-  #rowOf(parent: Directory, entry: Entry): DirectoryRow {
-    const found = parent.isCurrent(entry) ? this.#give(parent, entry) : null;
-    return { name: entry.name, id: found?.attributes.id ?? this.#idOf(parent, entry), mode: modeOf(entry), found };
-  }
-
-  /** Counts one more reference of the kernel to an entry's inode. */
-  #give(parent: Directory, entry: Entry): Found {
-    const id = this.#idOf(parent, entry);
-    const inode = this.#inodes.get(id);
-    if (inode) Object.assign(inode, { entry, lookups: inode.lookups + 1 });
-    else this.#inodes.set(id, { parent, entry, lookups: 1 });
-    return { attributes: this.#attributesOf(id, entry), validS: parent.isCurrent(entry) ? NAME_VALID_S : 0 };
-  }
-
-  /** Returns an entry's inode number: 52 bits of a hash of its identity, or after a collision the next free number. */
-  #idOf(parent: Directory, entry: Entry): number {
-    const identity = identityOf(parent, entry);
-    for (let id = ROOT_ID + 1 + Number.parseInt(hash('sha1', identity).slice(0, 13), 16); ; id++) {
-      const known = this.#inodes.get(id);
-      if (!known || known.entry === entry || identityOf(known.parent, known.entry) === identity) return id;
+    const open: Node[] = [];
+    for (const { node, source } of this.#files.values()) {
+      if (typeof source === 'number' || source.directory.feed !== feed) continue;
+      source.stopStream();
+      open.push(node);
     }
+    // Open files come first. Any other loses its pages at the latest when it is opened.
+    const cached = [...this.#cached].filter((node) => this.#treeOf(node.parent!).feed === feed);
+    for (const node of cached) this.#cached.delete(node);
+    this.onOutdated([...new Set([...open, ...cached])].map(({ id }) => id));
   }
 
-  #attributesOf(id: number, entry: Entry): Attributes {
-    const { uid, gid } = this.#options.owner;
-    return { id, size: entry.size, mtimeMs: entry.changed_at, mode: modeOf(entry), uid, gid };
+  #give(parent: Node, name: string, seen: Seen, isCurrent = true): Found {
+    const attributes = this.#nodes.attributesOf(this.#nodes.give(parent, name, seen), seen);
+    return { attributes, validS: isCurrent ? NAME_VALID_S : 0 };
   }
 
-  #inode(nodeId: number): Inode {
-    const inode = this.#inodes.get(nodeId);
-    if (!inode) throw new CallError('ESTALE');
-    return inode;
+  #register(handle: FileHandle): number {
+    handle.node.handles ??= new Set();
+    handle.node.handles.add(handle);
+    this.#files.set(++this.#lastHandle, handle);
+    return this.#lastHandle;
   }
 
-  #directory(nodeId: number): Directory {
-    if (nodeId === ROOT_ID) return this.#root;
-    const { parent, entry } = this.#inode(nodeId);
-    return parent.enter(entry);
+  #opened(handle: number): FileHandle {
+    const opened = this.#files.get(handle);
+    if (!opened) throw new CallError('ESTALE');
+    return opened;
   }
-}
 
-async function listingOf(directory: Directory): Promise<{ entries: Entry[]; epoch: number }> {
-  const entries = [...(await directory.list()).values()];
-  return { entries, epoch: directory.feed.epoch };
-}
+  #named({ nodeId, name }: Name): Named {
+    return { parent: this.#nodes.get(nodeId), name };
+  }
 
-function identityOf(parent: Directory, entry: Entry): string {
-  const place = `${parent.key}\0${entry.name}\0${entry.kind}\0`;
-  if (entry.kind === 'directory') return `${place}${entry.revision ?? ''}`;
-  if (entry.kind === 'link') return `${place}${entry.target}`;
-  return `${place}${entry.hash} ${entry.offset} ${entry.size} ${entry.changed_at} ${entry.executable}`;
-}
+  /** Returns the place of a node, or of a name in it, if a hidden folder may have it. */
+  #placeOf(node: Node, name?: string): Place | null {
+    const place = this.#folders && placeOf(node, name);
+    return place && this.#folders!.mayHave(place.groupId) ? place : null;
+  }
 
-function modeOf(entry: Entry): number {
-  return entry.kind === 'file' && entry.executable ? MODES.executable : MODES[entry.kind];
+  /** Returns a directory as the trackers have it. */
+  #treeOf({ parent, entry }: Node): Directory {
+    return parent ? this.#treeOf(parent).enter(entry!) : this.#root;
+  }
+
+  get #saves(): Saves {
+    if (!this.#savesIfAny) throw new CallError('EROFS');
+    return this.#savesIfAny;
+  }
 }

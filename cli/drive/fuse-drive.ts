@@ -12,7 +12,9 @@ import { holdYoungGeneration } from '../../codec/system/process/start-up.ts';
 import { MOUNT_SOURCE_NAME } from '../read/mount-point.ts';
 import { DaemonLink } from './daemon-link.ts';
 import { type DriveView, FileSystem } from './file-system.ts';
+import { HiddenFolders } from './hidden-folders.ts';
 import { Programs } from './programs.ts';
+import { takeSavesLock } from './saves-lock.ts';
 import { Session } from './session.ts';
 
 export interface FuseDriveOptions {
@@ -21,13 +23,18 @@ export interface FuseDriveOptions {
   readonly view: DriveView;
   /** Receives why a call failed, since the program that made it only gets an errno. */
   onWarning(error: MtError): void;
+  /** Receives why a save was refused, once for each group and reason. */
+  onRefusal(reason: MtError): void;
   /** Called once for each program that reads much of the drive. */
   onHeavyReader?(program: string): void;
 }
 
 /** Mounts the drive at an empty directory. @throws MtError PERMISSION */
-export async function mountFuseDrive(path: string, options: FuseDriveOptions): Promise<Mount> {
-  const { socket, timeoutMs, view, onWarning, onHeavyReader = () => {} } = options;
+export async function mountFuseDrive(
+  path: string,
+  options: FuseDriveOptions,
+): Promise<Mount & { takesSaves: boolean }> {
+  const { socket, timeoutMs, view, onWarning, onRefusal, onHeavyReader = () => {} } = options;
   const source = sourceOf(view);
   // The search for a program would enter the mount.
   process.env.PATH = pathDirectories()
@@ -39,7 +46,9 @@ export async function mountFuseDrive(path: string, options: FuseDriveOptions): P
   const setMode = (mode: number) => orNull(() => fchmodSync(bare, mode));
   const mode = (fstatSync(bare).mode & 0o7777) | 0o200;
   setMode(mode);
-  const device = await mountFuse(path, source).catch((error: unknown) => {
+  const lock = view.kind === 'all' ? takeSavesLock(socket, onWarning) : null;
+  const device = await mountFuse(path, source, lock !== null).catch((error: unknown) => {
+    lock?.[Symbol.dispose]();
     closeSync(bare);
     throw error;
   });
@@ -48,15 +57,20 @@ export async function mountFuseDrive(path: string, options: FuseDriveOptions): P
   holdYoungGeneration();
   const link = new DaemonLink(socket, timeoutMs);
   const programs = new Programs(programOfThread, onHeavyReader);
-  const files = new FileSystem({ link, view, owner: { uid: ownUid(), gid: ownGid() }, programs });
+  const folderLink = new DaemonLink(socket, timeoutMs);
+  const folders = lock && new HiddenFolders(folderLink, onRefusal);
+  const files = new FileSystem({ link, view, owner: { uid: ownUid(), gid: ownGid() }, programs, folders });
   const session = new Session(device, files, onWarning);
   return {
+    takesSaves: lock !== null,
     ended: session.unmounted,
     close: async () => {
       if ((await FUSE_MOUNTS.sourceAt(path)) === source) await FUSE_MOUNTS.unmount(path);
       await session.close();
       files.close();
       link.close();
+      folderLink.close();
+      lock?.[Symbol.dispose]();
       setMode(mode);
       closeSync(bare);
     },

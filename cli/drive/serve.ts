@@ -17,8 +17,12 @@ export interface DriveOptions extends FuseDriveOptions {
   readonly folders: readonly FolderRoot[];
   readonly signal: AbortSignal;
   /** `directory` is null if nothing is mounted. If a place was given, a warning has said why. */
-  onReady(drive: { url: string; directory: string | null }): void;
+  onReady(drive: { url: string; directory: string | null; takesSaves: boolean }): void;
+  /** Called when the signal has aborted. The drive stays mounted until it resolves. */
+  beforeUnmount?(directory: string): Promise<void>;
 }
+
+type DriveMount = Mount & { readonly takesSaves?: boolean };
 
 /**
  * Serves a drive until the signal aborts or somebody unmounts it. It needs no running daemon, and outlives its
@@ -33,7 +37,7 @@ export async function serveDrive(options: DriveOptions): Promise<void> {
   const tree = new WebDavTree(daemon, view);
   const label = view.kind === 'all' ? 'mini-torrent' : view.groupId;
 
-  const mountAt = async (path: string): Promise<Mount | null> => {
+  const mountAt = async (path: string): Promise<DriveMount | null> => {
     if (WEBDAV_CLIENT) return await WEBDAV_CLIENT.mount({ url: server.add(tree, MOUNT_SOURCE_NAME), path, label });
     const advice = whyNoFuse();
     if (advice === null) return await mountFuseDrive(path, options);
@@ -41,11 +45,13 @@ export async function serveDrive(options: DriveOptions): Promise<void> {
     return null;
   };
 
-  let mount: Mount | null = null;
+  let mount: DriveMount | null = null;
   try {
     mount = point && (await mountAt(point.path));
-    onReady({ url: server.add(tree, view.kind === 'all' ? 'drive' : label), directory: mount && point!.path });
+    const url = server.add(tree, view.kind === 'all' ? 'drive' : label);
+    onReady({ url, directory: mount && point!.path, takesSaves: mount?.takesSaves === true });
     if (!signal.aborted) await Promise.race([once(signal, 'abort'), ...(mount ? [mount.ended] : [])]);
+    if (signal.aborted && mount?.takesSaves) await Promise.race([options.beforeUnmount?.(point!.path), mount.ended]);
   } finally {
     await mount?.close();
     await server.close();

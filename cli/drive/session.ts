@@ -3,7 +3,8 @@
 import { type ErrorCode, type MtError, toMtError } from '../../codec/errors.ts';
 import type { FuseDevice } from '../../codec/system/desktop/fuse.ts';
 import { isBeingTerminated } from '../../codec/system/process/pending-signals.ts';
-import { CallError, type FileSystem } from './file-system.ts';
+import { CallError } from './call-error.ts';
+import type { FileSystem } from './file-system.ts';
 import * as fuse from './protocol.ts';
 
 /**
@@ -86,7 +87,7 @@ export class Session {
       case 'READLINK':
         return Buffer.from(files.target(nodeId));
       case 'OPEN':
-        return fuse.encodeOpen(files.open(nodeId, request.threadId));
+        return fuse.encodeOpen(await files.open(nodeId, request.threadId, request.flags));
       case 'OPENDIR':
         return fuse.encodeOpen({ handle: await files.openDirectory(nodeId), keepsCache: false });
       case 'READ':
@@ -97,7 +98,44 @@ export class Session {
         files.release(request.handle);
         return NOTHING;
       case 'STATFS':
-        return fuse.encodeStatfs();
+        return fuse.encodeStatfs(files.space(nodeId));
+      case 'ACCESS':
+        await files.access(nodeId, request.mask);
+        return NOTHING;
+      case 'WRITE':
+        // The content is in the device's buffer, so nothing may wait before this call.
+        return fuse.encodeWritten(files.write(request.handle, request.offset, request.bytes));
+      default:
+        return ((await this.#answerChange(request)) as Uint8Array | undefined) ?? NOTHING;
+    }
+  }
+
+  async #answerChange(request: fuse.Request): Promise<unknown> {
+    const files = this.#files;
+    switch (request.op) {
+      case 'CREATE': {
+        const { found, handle } = await files.create(request, request);
+        return Buffer.concat([fuse.encodeEntry(found), fuse.encodeOpen({ handle, keepsCache: false })]);
+      }
+      case 'MKDIR':
+        return fuse.encodeEntry(await files.makeDirectory(request, request.mode));
+      case 'SYMLINK':
+        return fuse.encodeEntry(await files.makeSymlink(request, request.target));
+      case 'SETATTR':
+        return fuse.encodeAttributes(await files.setAttributes(request.nodeId, request.attributes));
+      case 'UNLINK':
+      case 'RMDIR':
+        return await files.remove(request, request.op === 'RMDIR');
+      case 'RENAME':
+        return await files.rename(request, request.to, request.flags);
+      case 'FSYNC':
+        return await files.flush(request.handle, request.isDataOnly);
+      case 'FSYNCDIR':
+        return await files.flushDirectory(request.nodeId);
+      case 'MKNOD':
+      case 'LINK':
+        // A group has neither special files nor hard links.
+        throw new CallError('EPERM');
       default:
         throw new CallError('ENOSYS');
     }
@@ -110,13 +148,18 @@ export class Session {
     return true;
   }
 
-  /** Releases the listing of an interrupted call. Its work is not cancelled, so that a repeated call gets further. */
+  /** Releases the handle of an interrupted call. Its work is not cancelled, so that a repeated call gets further. */
   #undo({ op }: fuse.Request, body: Uint8Array): void {
-    if (op === 'OPENDIR') this.#files.release(Number((body as Buffer).readBigUInt64LE(0)));
+    if (op !== 'OPEN' && op !== 'OPENDIR' && op !== 'CREATE') return;
+    // Each of these replies ends with a fuse_open_out.
+    this.#files.release(Number((body as Buffer).readBigUInt64LE(body.length - 16)));
   }
 
   #errnoOf(error: unknown): Errno {
     if (error instanceof CallError) return error.errno;
+    // A hidden folder's disk has refused the call. Its ENOENT means that the kernel's name is outdated.
+    const { code = '', syscall } = error as NodeJS.ErrnoException;
+    if (syscall && Object.hasOwn(fuse.ERRNO, code)) return code === 'ENOENT' ? 'ESTALE' : (code as Errno);
     const failure = toMtError(error);
     if (!this.#isClosing) this.#onError(failure);
     return ERRNO_OF[failure.code] ?? 'EIO';

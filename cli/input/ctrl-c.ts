@@ -15,6 +15,10 @@ export function recordCtrlC(how: Arrival): void {
   arrival = how;
 }
 
+export function hasPressedCtrlC(): boolean {
+  return arrival !== null;
+}
+
 /** Ends the process by SIGINT if the user has pressed Ctrl-C. */
 export function reraiseCtrlC(): void {
   // Windows has no such death, and would report exit 1.

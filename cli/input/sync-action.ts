@@ -5,6 +5,7 @@ import { requireId } from '../../codec/ids.ts';
 export type SyncAction =
   | { readonly kind: 'list' }
   | { readonly kind: 'show'; readonly group_id: string }
+  | { readonly kind: 'in-drive'; readonly group_id: string }
   | { readonly kind: 'dry-run'; readonly group_id: string; readonly directory: string }
   | { readonly kind: 'archive-limit'; readonly group_id: string; readonly limit: string }
   | { readonly kind: 'guard'; readonly group_id: string; readonly action: GuardAction }
@@ -40,6 +41,7 @@ interface SyncLine {
   readonly guard: 'on' | 'off' | undefined;
   readonly confirm: boolean;
   readonly undo: boolean;
+  readonly 'in-drive': boolean;
   readonly 'dry-run': boolean;
   readonly 'archive-limit': string | undefined;
 }
@@ -53,6 +55,12 @@ export function readSyncAction(line: SyncLine): SyncAction {
   const guardAction = guardActionOf(line, { changesFolder });
   const changesNothing = !changesFolder && guardAction === null;
   const limit = line['archive-limit'];
+
+  if (line['in-drive']) {
+    if (line.group_id === undefined || !changesNothing || line['dry-run'] || limit !== undefined)
+      throw usageError('--in-drive takes only the group', '--in-drive');
+    return { kind: 'in-drive', group_id: requireId('group', line.group_id) };
+  }
 
   if (line['dry-run']) {
     const hasOtherFlag = changesTransfers || guardAction !== null || limit !== undefined;

@@ -279,6 +279,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   waiting_for: 'While receiving: the members whose computers have the only copy of a file',
   stalled: 'The directions that have no source, or have made no progress for a minute',
   is_sending: 'It is up to date, but others have yet to fetch files that only it has',
+  in_drive: 'The folder is hidden, and takes the saves of the [drive](../use/large-groups.md#save-in-the-drive)',
   guard: 'The [guard](../use/folders.md#the-guard) is on',
   held: 'What the guard holds back; null if nothing',
   'sync.held': 'null or false unless the guard holds changes back',

@@ -42,12 +42,13 @@ export function folderList(folders: readonly FolderRow[], copies: readonly (Copy
   return [listing, ...remarks].join('\n');
 }
 
-/** Formats the full status of one folder for `mt sync`. */
-export function folderDetails(folder: FolderDetails, copies: CopyCounts | null): string {
+/** Formats one folder's full status for `mt sync`. @param hiddenPath the real directory of a hidden folder. */
+export function folderDetails(folder: FolderDetails, copies: CopyCounts | null, hiddenPath?: string): string {
   const { group_id, troubles, notes, conflict_files, ignored_paths, archived, devices } = folder;
   const warnings = copyWarnings(copies, isInTransit(folder));
   const summary = keyValueTable([
     ['folder', folder.path],
+    ...when(hiddenPath !== undefined, ['saved in', `${hiddenPath}, which a backup should include`]),
     ['mode', folder.mode === 'two-way' ? 'two-way' : 'receive only (mt keep)'],
     ['status', statusSummary(folder)],
     ['selected', selectionText(folder)],

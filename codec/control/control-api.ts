@@ -27,7 +27,7 @@ import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
 import { kindFields, versionMethods } from './control-versions.ts';
 import { directoryOutcomeFields, placementFields, publicationEventSchema, sourcesField } from './download-fields.ts';
-import { driveApi } from './drive-api.ts';
+import { driveApi, driveSavesApi } from './drive-api.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
 import { followingControl } from './following-control.ts';
@@ -380,6 +380,7 @@ export const controlApi = {
   ...rewindApi,
   ...readApi,
   ...driveApi,
+  ...driveSavesApi,
   ...spaceApi,
   ...linkControl,
   ...purgeApi,

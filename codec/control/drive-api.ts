@@ -1,12 +1,13 @@
-// The control API that the drive on Linux reads through (cli/drive/), beside `read_file` of read-api.ts.
+// The control API through which the drive on Linux (cli/drive/) reads and saves, beside `read_file` of read-api.ts.
 import * as v from 'valibot';
 import { fileNodeSchema, listCursorSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
+import { errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../limits.ts';
 import { mtimeSchema } from '../mtime.ts';
 import { groupFields } from '../tracker/logged-commands.ts';
-import { read } from './control-method.ts';
+import { change, pathSchema, read, yesField } from './control-method.ts';
 
 /** The largest range of `read_bytes`, which is the largest read of the kernel. */
 export const READ_BYTES_MAX = 1024 * 1024;
@@ -84,5 +85,87 @@ export const driveApi = {
       ),
     },
     v.strictObject({ contents: v.array(v.nullable(v.instance(Uint8Array))) }),
+  ),
+} as const;
+
+/** The errors that a program's change can get from the daemon. */
+export const driveErrnoSchema = v.picklist([
+  'EACCES',
+  'EBUSY',
+  'EDQUOT',
+  'EEXIST',
+  'EINVAL',
+  'EIO',
+  'EISDIR',
+  'ENAMETOOLONG',
+  'ENOENT',
+  'ENOSPC',
+  'ENOTDIR',
+  'ENOTEMPTY',
+  'EPERM',
+  'EROFS',
+  'ESTALE',
+]);
+export type DriveErrno = v.InferOutput<typeof driveErrnoSchema>;
+
+/** A path below a hidden folder, as the disk spells it; '' for the folder itself. The group may refuse its names. */
+const diskPathSchema = v.pipe(
+  pathTextSchema,
+  v.check(
+    (path) => path === '' || path.split('/').every((name) => !/^\.{0,2}$|^\.mt-kept$|\0/i.test(name)),
+    'a path inside a folder',
+  ),
+);
+
+const driveChangeSchema = v.variant('op', [
+  // `write` is any change of a file but emptying it.
+  v.strictObject({ op: v.picklist(['create', 'write', 'truncate']), path: diskPathSchema }),
+  v.strictObject({ op: v.literal('remove'), path: diskPathSchema, is_directory: v.boolean() }),
+  v.strictObject({ op: v.literal('rename'), path: diskPathSchema, to: diskPathSchema, may_replace: v.boolean() }),
+]);
+export type DriveChange = v.InferOutput<typeof driveChangeSchema>;
+
+/** The directory of the group's hidden folder. Null if the drive is to show the trackers' tree, read-only. */
+const rootField = { root: v.nullable(v.string()) };
+
+export const driveSavesApi = {
+  /**
+   * Starts the group's hidden folder, or moves the group's folder there, and returns once it takes saves. Without
+   * `path`, its place is `~/.mt-drive/GROUP`. `yes` is as for `sync`.
+   */
+  sync_in_drive: change(
+    { ...groupFields, path: v.optional(pathSchema), ...yesField },
+    v.strictObject({ ...groupFields, path: v.string(), new_sync: v.boolean() }),
+  ),
+  /** Lists the groups that have a hidden folder. It needs no tracker and no login. */
+  list_drive_folders: read({}, v.strictObject({ group_ids: v.array(idSchema), is_online: v.boolean() })),
+  /**
+   * Returns the group's entry at a path of its hidden folder. An entry on the disk hides it. With `after`, it returns a
+   * page of the directory's entries instead: '' is the first page, and `next` the following one.
+   * `is_in_item`: they are in an absent bundle, which only the trackers' tree has.
+   * `may_create`: a new entry at the path needs no `change_in_drive`.
+   */
+  find_in_drive: read(
+    { ...groupFields, path: diskPathSchema, after: v.nullable(pathTextSchema) },
+    v.strictObject({
+      ...rootField,
+      is_writable: v.boolean(),
+      is_in_item: v.boolean(),
+      may_create: v.boolean(),
+      entries: v.array(driveEntrySchema),
+      next: v.nullable(v.string()),
+    }),
+  ),
+  /**
+   * Deletes or renames an entry. Any other change is only allowed and prepared, and the drive then makes it.
+   * `content`: after `write`, the hash of the file on the disk, if it is known.
+   */
+  change_in_drive: change(
+    { ...groupFields, change: driveChangeSchema },
+    v.strictObject({
+      ...rootField,
+      content: v.nullable(v.string()),
+      refusal: v.nullable(v.strictObject({ errno: driveErrnoSchema, reason: v.nullable(errorWireSchema) })),
+    }),
   ),
 } as const;

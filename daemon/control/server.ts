@@ -37,6 +37,7 @@ import { rewindHandlers } from './files/rewind.ts';
 import { shareHandlers } from './files/shares.ts';
 import { transferHandlers } from './files/transfers.ts';
 import { treeHandlers } from './files/tree.ts';
+import { driveSavesHandlers } from './folders/drive-saves.ts';
 import { folderHandlers } from './folders/folders.ts';
 import { guardHandlers } from './folders/guard.ts';
 import { ignoreHandlers } from './folders/ignore.ts';
@@ -98,6 +99,7 @@ export class ControlServer {
       ...browseHandlers(context),
       ...changesHandlers(context),
       ...driveHandlers(context),
+      ...driveSavesHandlers(context),
       ...downloads,
       ...directoryHandlers(downloads),
       ...rewindHandlers(context),

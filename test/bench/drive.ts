@@ -1,7 +1,7 @@
 // npm run bench -- drive [--rtt 0] [--only drive,rclone,sshfs,scale] [--steps REGEXP] [--small 200] [--files
 // 100000]: the same reads through each way of mounting files that are not local. CPU seconds are those of all
 // processes. With --rtt, the reader is that many ms away from the tracker and the server, which needs root. rclone also
-// serves sshfs's SFTP.
+// serves sshfs's SFTP. `--only saves` compares writes with `rclone mount --vfs-cache-mode writes`.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 const { values } = parseArgs({
   options: {
     rtt: { type: 'string', default: '0' },
-    only: { type: 'string', default: 'drive,rclone,sshfs' },
+    only: { type: 'string', default: 'drive,rclone,sshfs,saves' },
     steps: { type: 'string', default: '' },
     small: { type: 'string', default: '200' },
     files: { type: 'string', default: '100000' },
@@ -40,6 +40,16 @@ const STEPS = {
   '256 MiB in order': 'dd if=large of=/dev/null bs=128K',
   'the same again': 'dd if=large of=/dev/null bs=128K',
   '50 random reads of 4 KiB': `python3 -S -c '${RANDOM_READS}'`,
+};
+const REPLACE = `import os
+for i in range(200): open("t", "w").write(str(i)); os.replace("t", "saved")`;
+const CREATE = `import os
+for i in range(1000): open(f"new-{i}", "wb").write(os.urandom(4000))`;
+const SAVES = {
+  '256 MiB in writes of 1 MiB': 'dd if=/dev/zero of=render bs=1M count=256',
+  '32 MiB in writes of 4 KiB': 'dd if=/dev/zero of=log bs=4K count=8192',
+  '1,000 new files of 4 KB': `python3 -S -c '${CREATE}'`,
+  '200 saves by rename': `python3 -S -c '${REPLACE}'`,
 };
 
 const network = values.rtt === '0' ? null : await WideNetwork.open(3);
@@ -72,6 +82,40 @@ async function measure(name: string, pids: readonly number[], serverPid: number)
     await sleep(name === 'drive' ? 2_200 : 200); // until the read-ahead has ended
     const figures = [`${seconds.toFixed(2)} s`, `${(cpuOf(pids) - before.cpu).toFixed(2)} CPU s`];
     console.log(`| ${name} | ${step} | ${figures.join(' | ')} | ${(sent() - before.sent).toFixed(1)} MiB sent |`);
+  }
+}
+
+/** Measures until the program has saved. Neither side sends anything meanwhile. */
+async function measureSaves(name: string, directory: string, pids: readonly number[]): Promise<void> {
+  for (const [step, script] of Object.entries(SAVES)) {
+    if (!new RegExp(values.steps).test(step)) continue;
+    const before = { cpu: cpuOf(pids), ms: performance.now() };
+    await run('sh', ['-c', `cd "$0" && ${script}`, directory], { timeout: 300_000, killSignal: 'SIGKILL' });
+    const seconds = (performance.now() - before.ms) / 1_000;
+    console.log(`| ${name} | ${step} | ${seconds.toFixed(2)} s | ${(cpuOf(pids) - before.cpu).toFixed(2)} CPU s |`);
+  }
+}
+
+async function saves(): Promise<void> {
+  const carl = await world.person('carl');
+  await carl.ok('create_group', 'saves', '--team');
+  await withDrive(startMount(world, carl, ['--all', point]), async ({ mt }) => {
+    await carl.ok('sync', 'saves', '--in-drive');
+    await carl.ok('sync', 'saves', '--pause');
+    await measureSaves('drive', join(point, 'saves'), [carl.program.pid, mt.child.pid!]);
+  });
+  await carl.program.stop();
+
+  const remote = join(world.dir, 'remote');
+  for (const directory of [remote, point]) mkdirSync(directory, { recursive: true });
+  const cache = ['--vfs-cache-mode=writes', '--vfs-write-back=1h', `--cache-dir=${world.dir}/rclone-cache`];
+  const client = startOn(HOSTS.reader, ['rclone', 'mount', remote, point, '--config=', ...cache]);
+  try {
+    await until('rclone has mounted', () => isMounted(point));
+    await measureSaves('rclone', point, [client.pid!]);
+  } finally {
+    await run('fusermount3', ['-uz', point]).catch(() => {});
+    for (const child of rivals.splice(0)) child.kill('SIGKILL');
   }
 }
 
@@ -178,9 +222,10 @@ try {
   if (network) await run(process.execPath, [BINS.trackerd, 'init'], { env: world.env, cwd: world.dir });
   await world.startTracker(1);
   const kinds = values.only.split(',');
-  const ann = values.only === 'scale' ? null : await publish();
+  const ann = kinds.every((kind) => kind === 'scale' || kind === 'saves') ? null : await publish();
   for (const kind of kinds) {
     if (kind === 'scale') await scale();
+    else if (kind === 'saves') await saves();
     else if (kind === 'rclone' || kind === 'sshfs') await rival(kind);
     else await ours(ann!);
   }

@@ -124,11 +124,11 @@ export class LocalTeam {
   }
 
   /** Begins a new group with empty directories, so that tests can share the daemons. The first member owns it. */
-  async nextGroup(): Promise<void> {
+  async nextGroup(options: Options<'create_group'> = {}): Promise<void> {
     this.#groupCount++;
     const group_id = this.groupId;
     const [owner, ...others] = this.#members;
-    await owner!.call('create_group', { group_id });
+    await owner!.call('create_group', { group_id, ...options });
     for (const member of others) {
       await member.call('join_group', { group_id });
       await owner!.call('accept_request', { group_id, user_id: member.name });

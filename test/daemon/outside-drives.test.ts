@@ -62,7 +62,7 @@ withRoot(
   async (root, mount) => {
     mount();
     const request = (path: string) => () => requireFieldsOutsideDrives({ path: join(root, path) }, ['path']);
-    safety.throws(request('inner/Drive/lab/new'), /is in the read-only drive/);
+    safety.throws(request('inner/Drive/lab/new'), /is in the drive/);
     assert.not.throws(request('inner/own'));
     const error = await openUpload(root, signal).catch((thrown) => thrown);
     safety.ok(error instanceof MtError && /contains the drive/.test(error.message));

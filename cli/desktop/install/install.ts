@@ -17,6 +17,7 @@ import {
 } from '../../../codec/system/desktop/autostart.ts';
 import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
+import { revealHiddenFolders } from '../../../codec/system/files/hidden-folders.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { waitForLock } from '../../../codec/system/files/process-lock.ts';
 import type { Answer } from '../../answers/answer-types.ts';
@@ -24,6 +25,7 @@ import { VERSION } from '../../client/version.ts';
 import { loginEntryName, PACKAGED_UNIT, stopAtLogin } from '../../common/at-login.ts';
 import { driveEntryName, readDrivePath } from '../../drive/login/records.ts';
 import { turnDriveOff } from '../../drive/login/switch.ts';
+import { requireNoOpenSaves } from '../../drive/open-files.ts';
 import { ENTRY_NAME as SERVER_ENTRY } from '../../server/at-login.ts';
 import { findLayout, type InstallLayout, installedMtPath, programVersionOf } from './layout.ts';
 import { addMenus, removeMenus } from './menus.ts';
@@ -109,6 +111,8 @@ export async function uninstall(context: InstallContext): Promise<{ removed: str
   const { env } = process;
   const layout = findLayout();
   using _lock = await lockInstallation(context.signal);
+  const drive = readDrivePath(context.socket);
+  if (drive !== null) requireNoOpenSaves(drive);
   await stopRunning(await findRunning(context), context);
   const program = SYSTEM === 'macos' ? programDir(env) : installedMtPath();
   const hasCopy = existsSync(program);
@@ -129,7 +133,12 @@ export async function uninstall(context: InstallContext): Promise<{ removed: str
   }
   removeTemporaries(dirname(program));
   orNull(() => rmdirSync(programDir(env)));
-  const kept = new Set([stateDir(env), configDir(env), ...(layout.copy ? [] : [layout.path])]);
+  const kept = new Set([
+    ...revealHiddenFolders(env),
+    stateDir(env),
+    configDir(env),
+    ...(layout.copy ? [] : [layout.path]),
+  ]);
   return { removed: hasCopy ? [...removed, program] : removed, kept: [...kept].filter(existsSync) };
 }
 

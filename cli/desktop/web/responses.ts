@@ -56,6 +56,8 @@ export interface Drive {
   readonly problem: string | null;
   /** The system's client refuses files over 50 MB. */
   readonly has_size_limit: boolean;
+  /** A group can be made writable in it. */
+  readonly can_save: boolean;
   /** Why it will not be mounted at the next login. */
   readonly warning: string | null;
 }

@@ -8,6 +8,7 @@ import { controlApi } from '../../../codec/control/control-api.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { SELECTION_BYTES_MAX } from '../../../codec/selection.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
+import { canSaveInDrive } from '../../../codec/system/desktop/fuse.ts';
 import { revealFile } from '../../../codec/system/desktop/open-file.ts';
 import type { ControlMethod } from '../../client/control-client.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
@@ -170,7 +171,8 @@ function atLoginOf(socket: string): AtLogin {
 
 function driveOf(socket: string): Drive {
   const { path = defaultDrivePath(), state = 'off', error } = driveStatusOf(socket) ?? {};
-  return { path, state, problem: error?.message ?? null, has_size_limit: SYSTEM === 'windows', warning: null };
+  const abilities = { has_size_limit: SYSTEM === 'windows', can_save: canSaveInDrive() };
+  return { path, state, problem: error?.message ?? null, ...abilities, warning: null };
 }
 
 /** Starts a daemon in the code's cluster. A running daemon is switched to that cluster if it is unused. */
@@ -187,7 +189,7 @@ async function forwardToDaemon(method: ControlMethod, { request, response, daemo
   const params = await readJson(request);
   // A listing that is not paged has the ordinary deadline.
   const streams = 'event' in controlApi[method] && method !== 'list_files';
-  const unbounded = ['create_link', 'preview_link', 'snapshot', 'set_top_folder'].includes(method);
+  const unbounded = ['create_link', 'preview_link', 'snapshot', 'set_top_folder', 'sync_in_drive'].includes(method);
   const options = streams ? { signal, onEvent: emitter(response) } : { signal, ...(unbounded && { unbounded }) };
   return daemon.rpc(method, params as never, options);
 }

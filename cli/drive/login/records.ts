@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
+import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import { errorWireSchema } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { stateDir } from '../../../codec/system/base/default-paths.ts';
@@ -36,6 +37,13 @@ export function driveFile(socket: string, kind: 'json' | 'report.json' | 'lock.s
 /** Returns where the user wants the drive; null if it is off. */
 export function readDrivePath(socket: string): string | null {
   return readJson(driveFile(socket, 'json'), driveSettingSchema)?.path ?? null;
+}
+
+/** Returns a folder with the path at which its user finds its files, which for a hidden folder is in the drive. */
+export function asShown<F extends Pick<FolderRow, 'group_id' | 'path' | 'in_drive'>>(folder: F, socket: string): F {
+  if (!folder.in_drive) return folder;
+  const drive = readDrivePath(socket);
+  return { ...folder, path: drive === null ? 'the drive' : join(drive, folder.group_id) };
 }
 
 /** @param path null turns the drive off, which the supervisor notices. */

@@ -2,6 +2,7 @@
 
 import { type MtError, toMtError } from '../../../codec/errors.ts';
 import { notify } from '../../../codec/system/desktop/desktop.ts';
+import { refusalText } from '../open-files.ts';
 import { heavyReaderText } from '../programs.ts';
 import { type DriveOptions, serveDrive } from '../serve.ts';
 import { readDrivePath, writeReport } from './records.ts';
@@ -34,10 +35,11 @@ export async function serveInBackground({ socket, timeoutMs, signal }: ServerOpt
       // The place was checked when the user chose it. A folder that has come above it since skips it.
       folders: [],
       signal: AbortSignal.any([signal, ended.signal]),
-      onReady: ({ directory }) => {
+      onReady: ({ directory, takesSaves }) => {
         // The warning has said what this computer lacks.
         if (directory === null) throw lastWarning;
-        writeReport(socket, { pid, error: null });
+        // On Linux, a drive that takes no saves has had a warning too.
+        writeReport(socket, { pid, error: takesSaves ? null : (lastWarning?.toWire() ?? null) });
         reportsFromMs = 0;
       },
       onWarning: (error) => {
@@ -48,6 +50,7 @@ export async function serveInBackground({ socket, timeoutMs, signal }: ServerOpt
         clearTimeout(expiry);
         expiry = setTimeout(writeReport, PROBLEM_MS, socket, { pid, error: null });
       },
+      onRefusal: (reason) => notify(refusalText(reason)),
       onHeavyReader: (program) => notify(heavyReaderText(program)),
     });
   } catch (error) {

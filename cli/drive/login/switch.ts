@@ -13,6 +13,7 @@ import { fileError } from '../../../codec/system/files/file-error.ts';
 import { socketWords, startsAtLogin } from '../../common/at-login.ts';
 import { requireOutsideFolders } from '../../read/mount-point.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
+import { requireNoOpenSaves } from '../open-files.ts';
 import { driveEntryName, driveStatusOf, isSupervised, readDrivePath, writeDrivePath, writeReport } from './records.ts';
 import { detachSupervisor } from './supervisor.ts';
 
@@ -63,6 +64,7 @@ export async function turnDriveOn(request: DriveRequest): Promise<{ path: string
 /** Unmounts the drive, and removes its autostart entry. @returns where it was; null if it was off. @throws MtError */
 export async function turnDriveOff(socket: string, signal?: AbortSignal): Promise<string | null> {
   const path = readDrivePath(socket);
+  if (path !== null) requireNoOpenSaves(path);
   writeDrivePath(socket, null);
   removeAutostart(driveEntryName(socket), process.env);
   await until(() => !isSupervised(socket), 'The drive was not unmounted in time', signal);

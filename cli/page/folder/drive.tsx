@@ -2,16 +2,18 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { Drive } from '../../desktop/web/responses.ts';
 import { selectionOfferText } from '../../render/first-sync.ts';
 import { request, rpc } from '../api/server.ts';
 import { free } from '../files/space.tsx';
 import { useQuery } from '../state/live.tsx';
+import { groupName } from '../state/names.ts';
 import { startPolling } from '../state/page-state.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { Checkbox } from '../widgets/fields.tsx';
 import { BusyButton } from '../widgets/form.tsx';
-import { attempt } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import type { FolderProps } from './locate.tsx';
 
 const DRIVE_MS = 3_000;
@@ -21,12 +23,13 @@ const SIZE_LIMIT = 'Windows opens only files up to 50 MB there.';
 
 const drive = signal<Drive | null>(null);
 
+async function refreshDrive(): Promise<void> {
+  drive.value = await request<Drive>('GET', '/drive');
+}
+
 /** Polls the drive's state while the component is mounted. */
 export function useDrive(): Drive | null {
-  const refresh = async (): Promise<void> => {
-    drive.value = await request<Drive>('GET', '/drive');
-  };
-  useEffect(() => startPolling(refresh, DRIVE_MS), []);
+  useEffect(() => startPolling(refreshDrive, DRIVE_MS), []);
   return drive.value;
 }
 
@@ -67,18 +70,68 @@ export function DriveSwitch(): JSX.Element | null {
   );
 }
 
-function stateText({ path, state, problem }: Drive): string {
+function stateText({ path, state, problem, can_save }: Drive): string {
   if (state === 'starting') return 'Mounting …';
   if (state === 'failed') return `It cannot be mounted. ${problem}.`;
   if (problem !== null) return `A file in ${shortPath(path)} could not be read. ${problem}.`;
   const verb = state === 'mounted' ? 'shows' : 'would show';
-  return `${shortPath(path)} ${verb} every file, and fetches only what you open. It is read-only.`;
+  const saving = can_save ? 'A group is read-only there until you choose “Save in the drive”.' : 'It is read-only.';
+  return `${shortPath(path)} ${verb} every file, and fetches only what you open. ${saving}`;
 }
 
 /** Says where the files that a selection leaves out can be opened. */
 export function restInDriveText({ path, state, has_size_limit }: Drive): string {
   const where = state === 'mounted' ? 'the drive' : 'a read-only drive,';
   return `Show the rest in ${where} ${shortPath(path)}.${has_size_limit ? ` ${SIZE_LIMIT}` : ''}`;
+}
+
+/** Returns the path at which the user finds a folder's files, which for a hidden folder is in the drive. */
+export function useShownPath({ group_id, path, in_drive }: FolderProps['folder']): string {
+  const isMissing = in_drive === true && drive.value === null;
+  useEffect(() => void (isMissing && refreshDrive().catch(() => {})), [isMissing]);
+  if (!in_drive) return shortPath(path);
+  return drive.value ? shortPath(`${drive.value.path}/${group_id}`) : 'the drive';
+}
+
+/** The button that makes a group writable in the drive. It is shown only where the drive can take saves. */
+export function SaveInDrive({ groupId, onSaved }: { groupId: Id; onSaved: () => unknown }): JSX.Element | null {
+  const current = useDrive();
+  if (!current?.can_save) return null;
+
+  const start = async (): Promise<void> => {
+    if (!(await attempt(() => rpc('sync_in_drive', { group_id: groupId })))) return;
+    if (current.state !== 'mounted') await switchDrive(true);
+    const where = shortPath(`${current.path}/${groupId}`);
+    if (drive.value?.state === 'mounted') showNotice(`Open and save the files of ${groupName(groupId)} in ${where}.`);
+    await onSaved();
+  };
+  return <BusyButton text="Save in the drive" onSubmit={start} />;
+}
+
+/** The section of a group's settings about saving in the drive. */
+export function DriveSettings({ folder, onChanged }: FolderProps): JSX.Element | null {
+  const current = useDrive();
+  if (!current?.can_save) return null;
+  const where = shortPath(`${current.path}/${folder.group_id}`);
+  return (
+    <section>
+      <h2>The drive</h2>
+      {folder.in_drive ? (
+        <p class="quiet">
+          You open and save these files in {where}. To use a folder again, run:{' '}
+          <code>mt sync {folder.group_id} DIRECTORY</code>
+        </p>
+      ) : (
+        <>
+          <p class="quiet">
+            Work in {where} instead, which also shows the files that are not on this computer. Your files move there
+            from {shortPath(folder.path)}.
+          </p>
+          <SaveInDrive groupId={folder.group_id} onSaved={onChanged} />
+        </>
+      )}
+    </section>
+  );
 }
 
 /** Lists the largest directories of a folder that has outgrown its disk, and offers to leave them in the drive. */

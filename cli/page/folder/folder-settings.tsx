@@ -25,6 +25,7 @@ import { Checkbox, Input } from '../widgets/fields.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { agrees } from '../widgets/question.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import { DriveSettings } from './drive.tsx';
 import { SelectionTree } from './selection-tree.tsx';
 import type { SyncedFolder } from './team-folder.tsx';
 
@@ -58,13 +59,18 @@ export function FolderSettings({ groupId, folder, onChanged, children }: Setting
           <SelectionTree groupId={groupId} directory="" selection={folder} onSelect={select} />
         </section>
       )}
+      {folder && onChanged && !isGateway && <DriveSettings folder={folder} onChanged={onChanged} />}
       {folder && <VersionArchive folder={folder} />}
       <IgnoreRules groupId={groupId} root={folder?.path ?? null} />
       {children}
       {folder && (
         <section>
           <h2>Stop syncing</h2>
-          <p class="quiet">The files stay in {shortPath(folder.path)}, but are no longer kept up to date.</p>
+          <p class="quiet">
+            {folder.in_drive
+              ? 'The drive becomes read-only for this group. The files on this computer move to your home folder.'
+              : `The files stay in ${shortPath(folder.path)}, but are no longer kept up to date.`}
+          </p>
           <ConfirmButton
             action="Stop"
             of={`syncing ${shortPath(folder.path)}`}

@@ -14,7 +14,7 @@ import { shortPath } from '../transfers/fetching.ts';
 import { Button, QuietButton } from '../widgets/buttons.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Checkbox } from '../widgets/fields.tsx';
-import { restInDriveText, switchDrive, useDrive } from './drive.tsx';
+import { restInDriveText, SaveInDrive, switchDrive, useDrive } from './drive.tsx';
 import { withChoice } from './selection.ts';
 import { SelectionTree } from './selection-tree.tsx';
 
@@ -72,6 +72,7 @@ export function PartDialog({ groupId, path, whole, onAnswer }: PartProps): JSX.E
       )}
       <footer>
         <QuietButton text="Go back" onClick={() => onAnswer(null)} />
+        {!whole.fits && <SaveInDrive groupId={groupId} onSaved={() => onAnswer(null)} />}
         <Button text="Sync this part" disabled={!part?.fits} onClick={accept} />
       </footer>
     </Dialog>

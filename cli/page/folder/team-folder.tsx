@@ -20,6 +20,7 @@ import { Icon, type IconName } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { Conflicts } from './conflicts.tsx';
+import { useShownPath } from './drive.tsx';
 import { useFirstSync } from './first-sync.tsx';
 import { FolderChooser } from './folder-field.tsx';
 import { ProblemList } from './problem-list.tsx';
@@ -51,6 +52,7 @@ interface StatusProps {
 /** Shows a synced folder's path and status, with controls to pause it and to decide on held changes. */
 export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps) {
   const { group_id, path, status, devices, conflict_files } = folder;
+  const shownPath = useShownPath(folder);
   const [showsDevices, setShowsDevices] = useState(false);
   const isPaused = status === 'paused';
   const pause = () =>
@@ -71,7 +73,7 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
   ) : (
     <span class="name">
       <span class="if-wide">Your folder </span>
-      <b title={path}>{shortPath(path)}</b>: {isStale ? 'status unknown' : folderSummaryOf(folder)}
+      <b title={path}>{shownPath}</b>: {isStale ? 'status unknown' : folderSummaryOf(folder)}
     </span>
   );
   if (isStale || isStopped) {

@@ -17,6 +17,7 @@ import { FormDialog } from '../widgets/dialog.tsx';
 import { Checkbox } from '../widgets/fields.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import { SaveInDrive } from './drive.tsx';
 import { useFirstSync } from './first-sync.tsx';
 import { FolderField, joinLocalPath } from './folder-field.tsx';
 
@@ -104,6 +105,9 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
               text="Sync part of it"
               onClick={() => syncPart(group)}
             />
+          )}
+          {(group.cause === 'room' || group.cause === 'size') && (
+            <SaveInDrive groupId={group.group_id} onSaved={() => onChanged().then(refreshGroups)} />
           )}
           {group.cause !== 'room' && (
             <Button

@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import { READ_BYTES_MAX } from '../../control/drive-api.ts';
 import { MtError } from '../../errors.ts';
 import { orNull } from '../../or-null.ts';
+import { SYSTEM } from '../base/kind.ts';
 import { findTool, runTool } from '../base/tools.ts';
 import { readMounts } from '../files/mounts.ts';
 import { type Libc, loadLibc } from '../process/libc.ts';
@@ -16,10 +17,12 @@ const AF_UNIX = 1;
 const SOCK_STREAM = 1;
 const SOCK_CLOEXEC = 0o2000000;
 const MSG_CMSG_CLOEXEC = 0x40000000;
-/** A read-only file system gets no request that is longer than a name or a batch of inodes to forget. */
-const REQUEST_BYTES_MAX = 64 * 1024;
+/** The most bytes in one write of the kernel. */
+export const WRITE_BYTES_MAX = 1024 * 1024;
+/** The longest request is a write with its headers. */
+const REQUEST_BYTES_MAX = WRITE_BYTES_MAX + 4096;
 /** Without `allow_other`, the kernel admits only this user. */
-const OPTIONS = `ro,nosuid,nodev,default_permissions,max_read=${READ_BYTES_MAX},subtype=mini-torrent`;
+const OPTIONS = `nosuid,nodev,max_read=${READ_BYTES_MAX},subtype=mini-torrent`;
 /**
  * Waits for the end of its input, and then unmounts $3 with $1 if the source $2 is still mounted. The option
  * `auto_unmount` does that only for root: fusermount3 3.14 tests the mount as root, whom a user's mount refuses.
@@ -52,12 +55,28 @@ export function whyNoFuse(): string | null {
   return loadLibc() ? null : 'Mounting needs the optional package koffi, which could not be loaded.';
 }
 
+/** Reports whether this computer can mount a drive that takes saves. */
+export function canSaveInDrive(): boolean {
+  return SYSTEM === 'linux' && whyNoFuse() === null;
+}
+
+/** Checks that this computer can mount a drive that takes saves. @throws MtError INVALID_ARGUMENT, PERMISSION */
+export function requireDriveSaves(): void {
+  if (SYSTEM !== 'linux') {
+    const advice = 'Sync a folder instead, and choose its files with mt pin and mt free.';
+    throw new MtError('INVALID_ARGUMENT', 'Programs can save in the drive only on Linux', advice);
+  }
+  const advice = whyNoFuse();
+  if (advice !== null) throw new MtError('PERMISSION', 'The drive cannot be mounted on this computer', advice);
+}
+
 /**
  * Mounts a file system. Calls to it wait until the device is listened to.
  * @param source its name in the mount table, without a comma or a space. No other mount may have it.
+ * @param isWritable the kernel then leaves all checks of permissions to the file system.
  * @throws MtError PERMISSION
  */
-export async function mountFuse(path: string, source: string): Promise<FuseDevice> {
+export async function mountFuse(path: string, source: string, isWritable: boolean): Promise<FuseDevice> {
   const libc = loadLibc()!;
   const refusal = (why: string): MtError => {
     const advice = 'Mounting needs /dev/fuse. Without a directory, mt mount only prints an address for WebDAV clients.';
@@ -69,7 +88,8 @@ export async function mountFuse(path: string, source: string): Promise<FuseDevic
   const ours = pair.readInt32LE(0);
   const theirs = pair.readInt32LE(4);
 
-  const child = spawn(findFusermount()!, ['-o', `${OPTIONS},fsname=${source}`, '--', path], {
+  const access = isWritable ? 'rw' : 'ro,default_permissions';
+  const child = spawn(findFusermount()!, ['-o', `${access},${OPTIONS},fsname=${source}`, '--', path], {
     env: { ...process.env, _FUSE_COMMFD: '3' },
     cwd: '/',
     stdio: ['ignore', 'ignore', 'pipe', theirs],

@@ -89,8 +89,8 @@ export function requireOutsideDrives(typed: string): void {
   if (!drive) return;
   throw new MtError(
     'INVALID_ARGUMENT',
-    `${typed} is in the read-only drive ${drive.path}`,
-    withCommand('Name a place outside it. To edit its files, bring them into a folder with ', 'mt pin', '.'),
+    `${typed} is in the drive ${drive.path}`,
+    withCommand('Name a place outside it. To keep its files on this computer, use ', 'mt pin', '.'),
   );
 }
 

@@ -80,6 +80,14 @@ export async function filesWithWriters(root: string): Promise<Set<string>> {
 }
 
 /**
+ * Returns the absolute paths below a directory that this user's other processes have open for writing, on Linux. It
+ * makes no call to that directory's file system, which may hang.
+ */
+export function pathsWithWriters(root: string): string[] {
+  return [...new Set(writtenPathsByProc())].filter((path) => path.startsWith(`${root}/`));
+}
+
+/**
  * Returns a test of whether a program may write to the file at a path below `root`, or to one in that directory. On
  * Windows any open handle counts, and elsewhere the test reflects this moment.
  */

@@ -8,12 +8,14 @@
 // Holdings are declared by content, and archived versions count, so neither a move nor the archiving of a deleted file
 // needs a declaration.
 
-import { hasContent, isIntact, isSame, type Row } from './entries.ts';
+import { ABSENT, hasContent, isIntact, isSame, type Row } from './entries.ts';
 import { UNDER_WAY, UNRECONCILED } from './states.ts';
 
 /** Returns the content for which the trackers should count this row as a copy. */
 export function heldContentOf({ base, local, state, problem, marks }: Row): string | null {
   if (!base || marks.stopped || !hasContent(base.local)) return null;
+  // This disk has never had that content.
+  if (base.local.ctime === ABSENT && !isSame(local, base.local)) return null;
   // A row that is being retried was reconciled before, and so was an ignored one.
   const isWaiting = UNRECONCILED.includes(state) || state === 'waiting' || state === 'moving' || state === 'leaving';
   const isUndecided = isWaiting && problem === null && marks.rule === undefined;
@@ -24,6 +26,7 @@ export function heldContentOf({ base, local, state, problem, marks }: Row): stri
 export function withheldContentOf(row: Row): string | null {
   const { base, local, state, problem, marks } = row;
   if (!base || marks.stopped || !hasContent(base.local) || heldContentOf(row) !== null) return null;
+  if (base.local.ctime === ABSENT) return null;
   const isPending =
     marks.rule !== undefined ||
     state === 'held' ||

@@ -4,6 +4,7 @@
 import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR } from '../../../codec/control/folder-api.ts';
 import { ancestorsOf } from './ancestors.ts';
 import {
+  ABSENT,
   assumedRemote,
   hasContent,
   isSame,
@@ -126,7 +127,12 @@ export function undoFieldsOf(row: Row, view: TreeView, policy: Policy): Pick<Row
   const isExcluded =
     (step.op === 'problem' && !isRefused) || step.op === 'ignore' || (step.op === 'rest' && step.state === 'ignored');
   if (isExcluded || isSame(local, base?.local) || isSame(local, remote)) return null;
-  return { base: { local, remote: assumedRemote(local) }, marks: { ...lastingMarks(marks), outdated: true } };
+  // A file that was absent before the change is absent again.
+  const absence = base?.local.ctime === ABSENT && { deselected: undefined };
+  return {
+    base: { local, remote: assumedRemote(local) },
+    marks: { ...lastingMarks(marks), ...absence, outdated: true },
+  };
 }
 
 /** Reports whether the group lacks the entry only because this folder has unpacked the bundle that contained it. */

@@ -20,6 +20,7 @@ import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { LinkCopier } from './archive/link-copies.ts';
 import type { Sibling } from './base/sibling.ts';
+import { Drive } from './commands/drive.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
 import { allowEviction, markCorrupt, shareDirectory } from './commands/marks.ts';
@@ -44,6 +45,7 @@ import { stopSharing } from './workspace/stop-sharing.ts';
 import { Workspace } from './workspace/workspace.ts';
 
 export type { Sibling } from './base/sibling.ts';
+export { DriveRefusal } from './commands/drive.ts';
 export { checkDatabase } from './database/folder-db.ts';
 export type { OfficeDocument, ScrubCursor } from './database/progress.ts';
 export { createDatabase } from './private/inherit.ts';
@@ -63,6 +65,8 @@ export class Engine {
   readonly asRemoteSibling: Sibling;
   /** The file manager's commands. */
   readonly edits: Edits;
+  /** The calls of the drive, for a hidden folder. */
+  readonly drive: Drive;
   readonly lockFiles: Pick<InUse, 'takeSeenLockFiles' | 'isCopiedLock'>;
   /** Called after each round that did not fail. */
   onRound: () => void = () => {};
@@ -96,6 +100,7 @@ export class Engine {
     this.asSibling = new SiblingView(this.#workspace, this.#deps.scanner);
     this.asRemoteSibling = new SiblingView(this.#workspace, this.#deps.scanner, { readsDisk: false });
     this.edits = new Edits(this.#deps, this.#tasks, () => this.isMoving);
+    this.drive = new Drive(this.#deps, this.#tasks);
     this.lockFiles = this.#workspace.inUse;
     this.wake();
   }
@@ -538,6 +543,7 @@ export class Engine {
 
       this.#tasks.wakeAt(this.#deps.scanner.nextDueMs);
       this.#tasks.wakeAt(this.#loop.reportDueMs);
+      this.#tasks.wakeAt(this.#deps.driveRecords.dueMs);
       this.#keeper.afterRound();
       this.#verifier.afterRound();
       this.onRound();

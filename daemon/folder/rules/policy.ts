@@ -10,7 +10,7 @@ import type { Policy } from '../core/steps.ts';
 import { GITIGNORE } from './gitignore.ts';
 import { IgnoreRules, isJunkName, type Rules } from './ignore.ts';
 import type { KeptRules } from './kept-rules.ts';
-import type { FolderSettings } from './settings.ts';
+import { type FolderSettings, isInDrive } from './settings.ts';
 
 /** Limits what a keeper holds. */
 export interface Quota {
@@ -69,6 +69,7 @@ export function policyOf(
     ignoredBy: (path, isDirectory) => rules.ignoredBy(path, isDirectory),
     isSelected: selects,
     want: (row) => (isWanted(row) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
+    isInDrive: isInDrive(settings.record),
     isReader,
     isArchived: group.archived === true,
     // A restore of the trackers may have lost such a file, and the store may have its only copy.

@@ -31,4 +31,5 @@ export const SETTINGS_FORMAT = storedFormat<Omit<FolderRecord, 'id' | 'userId' |
   movingFrom: ['movingFrom', storedFormat({ ...MOVE_SOURCE_KEYS, later: ['later', storedFormat(MOVE_SOURCE_KEYS)] })],
   isUpgraded: 'isUpgraded',
   isArrived: 'isArrived',
+  isHidden: 'isHidden',
 });

@@ -43,6 +43,8 @@ export interface FolderRecord {
   readonly isUpgraded?: boolean;
   /** A top folder has chosen the folder's directory, and the user has not named another one. */
   readonly isArrived?: boolean;
+  /** The directory is hidden, and takes the saves of the drive. */
+  readonly isHidden?: boolean;
 }
 
 /** A folder's stored configuration, with the facts about its daemon that affect it. */
@@ -82,6 +84,11 @@ export const DEFAULT_SETTINGS: Pick<
 /** Reports whether the folder fetches the group's files. */
 export function isReceiver({ isActive, mode }: FolderRecord): boolean {
   return isActive && mode !== 'send';
+}
+
+/** Reports whether the folder takes the saves of the drive. */
+export function isInDrive({ isActive, mode, isHidden }: FolderRecord): boolean {
+  return isActive && mode === 'two-way' && isHidden === true;
 }
 
 /**

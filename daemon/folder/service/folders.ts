@@ -35,6 +35,7 @@ import {
   DEFAULT_SETTINGS,
   type FolderRecord,
   type FolderSettings,
+  isInDrive,
   isReceiver,
   movingFromAll,
 } from '../rules/settings.ts';
@@ -110,6 +111,11 @@ export class Folders implements FolderPort {
   /** The user's folder records, including those of the folders that `runOnly` has stopped. */
   get records(): FolderRecord[] {
     return this.#userId === null ? [] : this.#records.of(this.#userId);
+  }
+
+  /** The records of the user's hidden folders. While nobody is logged in, those of all users. */
+  get hidden(): FolderRecord[] {
+    return (this.#userId === null ? this.#records.of(null) : this.#allRecords()).filter(isInDrive);
   }
 
   /** The directories of `records`, which are much cheaper to read. */

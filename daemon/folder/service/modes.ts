@@ -14,13 +14,16 @@ import type { Selection } from '../../../codec/control/folder-api.ts';
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
 import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
 import { SELECTED_PATHS_MAX } from '../../../codec/limits.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import { revealHiddenFolder } from '../../../codec/system/files/hidden-folders.ts';
 import { hasTopMarker } from '../../../codec/system/files/top-folder.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { requireNotShorter, UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
 import type { DirectoryIdentity } from '../../base/system/directory-handle.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import type { KeepOptions } from '../core/keeper-plan.ts';
+import { EVERYTHING, withDeselected } from '../core/selection.ts';
 import type { Mode } from '../core/steps.ts';
 import {
   countSubdirectories,
@@ -36,6 +39,7 @@ import { type Inheritance, inheritanceAt } from '../rules/inheritance.ts';
 import {
   DEFAULT_SETTINGS,
   type FolderRecord,
+  isInDrive,
   isReceiver,
   type MoveSource,
   moveSourcesOf,
@@ -45,7 +49,7 @@ import {
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 import { inheritanceSourceOf } from './inheritance-source.ts';
-import { requireMovable, requireNoWriters } from './move-check.ts';
+import { requireMovable, requireNoOpenFiles, requireNoWriters } from './move-check.ts';
 import { requireUnpaired } from './pairing.ts';
 import { deleteForeignMarkers, requireUnshared, type SharedDirectoryCheck } from './shared-directory.ts';
 
@@ -126,21 +130,55 @@ export class Modes {
       const group = await this.#enterGroup(groupId, wait);
       const arrived = await this.#yieldingTo(groupId, typed);
       const known = arrived ? undefined : this.#folders.receiver(groupId);
-      if (known) await requireNoFilesElsewhere(known.record, typed);
+      const leavesDrive = known !== undefined && isInDrive(known.record);
+      if (known && !leavesDrive) await requireNoFilesElsewhere(known.record, typed);
 
       const isNew = known?.record.mode !== 'two-way';
       const directory = await requireWritableDirectory(typed);
+      const move = leavesDrive && { movingFrom: await this.#prepareDriveMove(known, directory.path, wait) };
       const place = () =>
-        this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, wait, known);
+        this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change, ...move }, wait, known);
       return { folder: await this.#insteadOf(arrived, place), isNew, ended: arrived?.record.path };
     });
+  }
+
+  /**
+   * Starts a group's hidden folder with nothing selected, or moves the group's folder there with its selection.
+   * @throws MtError
+   */
+  syncInDrive(groupId: string, typed: string, wait: CallSettings): Promise<StartedFolder> {
+    return this.#folders.serialized(async () => {
+      const group = await this.#enterGroup(groupId, wait);
+      const known = this.#folders.receiver(groupId);
+      if (known?.record.mode === 'receive') {
+        const advice = withCommand('End that first with: ', `mt unkeep ${groupId}`);
+        throw new MtError('INVALID_ARGUMENT', `${groupId} is kept in ${known.record.path}`, advice);
+      }
+
+      const directory = await requireWritableDirectory(typed);
+      const settings = known
+        ? { movingFrom: await this.#prepareDriveMove(known, directory.path, wait) }
+        : { selection: withDeselected(EVERYTHING, '') };
+      const requested = { mode: 'two-way', isDeep: true, isHidden: true, ...settings } as const;
+      return { folder: await this.#place(groupId, group, directory, requested, wait, known), isNew: !known };
+    });
+  }
+
+  /** Checks a move into or out of the drive. @returns as `#moveSource`. @throws MtError */
+  async #prepareDriveMove(folder: Folder, to: string, wait: CallSettings): Promise<MoveSource | null> {
+    const movingFrom = this.#moveSource(folder, to);
+    if (movingFrom?.path !== folder.record.path) return movingFrom;
+    await requireNoOpenFiles(folder.record);
+    await this.#claimDirectory(folder, wait);
+    return movingFrom;
   }
 
   /** Makes the checks of `sync` that need no other computer, so that a preview announces nothing that is refused. */
   async requireSyncable(groupId: string, group: GroupSettings, path: string): Promise<void> {
     const known = this.#folders.receiver(groupId);
-    // A provisioned folder may yield to this directory.
-    if (known && !known.record.isArrived && !known.predates(group)) await requireNoFilesElsewhere(known.record, path);
+    // A provisioned folder may yield to this directory, and a hidden one moves there.
+    const mayYield = !known || known.record.isArrived || known.predates(group);
+    if (!mayYield && !isInDrive(known.record)) await requireNoFilesElsewhere(known.record, path);
     this.requireUsable(path);
     const there = this.#at(groupId, path)?.record;
     const before = there?.isActive ? there : null;
@@ -193,7 +231,7 @@ export class Modes {
 
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
       if (known && movingFrom?.path === known.record.path) {
-        await requireNoWriters(known, directory.path);
+        await (isInDrive(known.record) ? requireNoOpenFiles(known.record) : requireNoWriters(known, directory.path));
         await this.#claimDirectory(known, wait);
       }
       const place = () => this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known);
@@ -283,9 +321,18 @@ export class Modes {
     return this.#folders.serialized(async () => {
       const folder = this.#folders.receiver(groupId);
       if (folder?.record.mode !== 'two-way') throw notSynced(groupId);
+      const wasInDrive = isInDrive(folder.record);
+      if (wasInDrive) await requireNoOpenFiles(folder.record);
       await this.#folders.update(folder, { isActive: false, isPaused: false });
+      if (wasInDrive) await this.#reveal(folder);
       return folder;
     });
+  }
+
+  /** Gives an ended hidden folder a visible directory. One that cannot be renamed stays, and the command names it. */
+  async #reveal(folder: Folder): Promise<void> {
+    const path = folder.engine.isMoving ? null : orNull(() => revealHiddenFolder(folder.record.path));
+    await this.#folders.update(folder, { isHidden: false, ...(path && { path }) }, path !== null);
   }
 
   unkeep(groupId: string): Promise<Folder> {
@@ -297,6 +344,7 @@ export class Modes {
           `You do not keep ${groupId} here`,
           withCommand('See what is kept with: ', 'mt show_kept'),
         );
+      requireVisible(folder.record);
       // A folder that only sends could neither confirm nor undo.
       const { hold } = folder.view.guard;
       if (hold && folder.record.mode === 'two-way')
@@ -328,6 +376,8 @@ export class Modes {
           `${typed} is not watched`,
           withCommand('List the watched directories with: ', 'mt watch'),
         );
+
+      for (const { record } of watched) requireVisible(record);
 
       // A two-way folder goes on receiving.
       for (const folder of watched) {
@@ -464,7 +514,9 @@ export class Modes {
     if (replaced) await this.#folders.remove(replaced);
 
     const isArrived = !isStarting && folder.record.isArrived === true;
-    const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, isArrived, ...change };
+    const isHidden = !isStarting && isInDrive(folder.record);
+    const place = { groupId, path, inode, groupMadeAt: group.created_at, isArrived, isHidden };
+    const record = { ...place, isActive: true, ...change };
     if (folder) {
       if (beginsReceiving && !folder.view.guard.isOn) await folder.engine.store({ isGuarded: undefined });
       if (isStarting || folder.record.mode === 'send') folder.engine.announce();
@@ -572,6 +624,13 @@ export class Modes {
 function remainingSources(record: FolderRecord, to: string): FolderRecord['movingFrom'] {
   const present = { path: record.path, inode: String(record.inode), isWhole: record.mode === 'two-way' };
   return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));
+}
+
+/** Refuses to end one direction of a hidden folder, whose files could then be reached nowhere. */
+function requireVisible(record: FolderRecord): void {
+  if (!isInDrive(record)) return;
+  const advice = withCommand('To end that: ', `mt unsync ${record.groupId}`);
+  throw new MtError('INVALID_ARGUMENT', `${record.groupId} is saved in the drive`, advice);
 }
 
 function notSynced(groupId: string): MtError {

@@ -57,6 +57,21 @@ export async function requireNoWriters({ record, view }: Folder, to: string): Pr
   );
 }
 
+/**
+ * Checks that no program is writing into a folder that is to enter or leave the drive. Its path would end.
+ * @throws MtError NEEDS_ATTENTION
+ */
+export async function requireNoOpenFiles({ groupId, path }: FolderRecord): Promise<void> {
+  const [first, ...others] = [...(await filesWithWriters(path))].sort();
+  if (first === undefined) return;
+  const more = others.length > 0 ? ` and ${others.length} more` : '';
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `A program has ${first}${more} of ${groupId} open for writing`,
+    'Nothing was changed. Close that program, and try again.',
+  );
+}
+
 /** Reports whether the path is an empty directory or does not exist. */
 function isEmpty(path: string): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });

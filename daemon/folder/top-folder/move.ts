@@ -10,7 +10,7 @@ import { isSilent } from '../../base/system/network-disks.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { hasMarker } from '../disk/root.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
-import { isReceiver, type MoveSource, moveSourcesOf } from '../rules/settings.ts';
+import { isInDrive, isReceiver, type MoveSource, moveSourcesOf } from '../rules/settings.ts';
 import { bytesAt } from '../selective-sync/fit.ts';
 import type { Folder } from '../service/folder.ts';
 import { requireMovable, requireNoWriters } from '../service/move-check.ts';
@@ -24,7 +24,7 @@ const RECHECK_MS = 200;
 /** Returns the receiving folders that are in another top folder than `top`. */
 export function leftBehind(folders: readonly Folder[], top: string): Folder[] {
   return folders.filter(({ record }) => {
-    if (!isReceiver(record) || isSilent(record.path)) return false;
+    if (!isReceiver(record) || isInDrive(record) || isSilent(record.path)) return false;
     return (ancestorsOf(record.path).find(hasTopMarker) ?? top) !== top && hasMarker(record.path, record);
   });
 }

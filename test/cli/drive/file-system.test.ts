@@ -91,8 +91,8 @@ test("a member's .git and a false snapshot directory are not shown", async () =>
 test('an inode number is the same in the next mount, and differs for the next version', async () => {
   await ann.publish('f', 'one');
   const { id } = await drive.stat('f');
-  const next = new DirectDrive(bob.daemon.socket);
-  assert.is((await next.stat(`${group_id}/f`).finally(() => next.close())).id, id);
+  const next = new DirectDrive(bob.daemon.socket, { kind: 'group', groupId: group_id, revision: null });
+  assert.is((await next.stat('f').finally(() => next.close())).id, id);
   await ann.publish('f', 'two');
   await until('the next version', async () => (await text('f').catch(() => null)) === 'two');
   safety.ok((await drive.stat('f')).id !== id);

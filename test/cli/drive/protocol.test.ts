@@ -13,7 +13,8 @@ import { testOrSkip } from '../../harness/skip.ts';
 const skip =
   findTool('cc') && existsSync('/usr/include/linux/fuse.h') ? null : "needs a C compiler and Linux's headers";
 const ID = 2 ** 51 + 5;
-const attributes = { id: ID, size: 2 ** 33 + 1, mtimeMs: 1_700_000_000_123, mode: 0o100755, uid: 1_000, gid: 1_001 };
+const times = { mtimeMs: 1_700_000_000_123, ctimeMs: 1_700_000_001_123, validS: 2 ** 31 };
+const attributes = { id: ID, inode: ID + 1, size: 2 ** 33 + 1, mode: 0o100755, uid: 1_000, gid: 1_001, ...times };
 const found = { attributes, validS: 1 };
 let messages: Record<string, string>;
 
@@ -43,7 +44,19 @@ testOrSkip(test, 'every request is parsed as fuse.h lays it out', skip, () => {
     INTERRUPT: { interrupted: 6 },
     GETATTR: {},
     READLINK: {},
-    OPEN: {},
+    OPEN: { flags: 0o1001 },
+    ACCESS: { mask: 2 },
+    CREATE: { name: 'é.txt', flags: 0o1001, mode: 0o640 },
+    MKDIR: { name: 'é.txt', mode: 0o750 },
+    SYMLINK: { name: 'a', target: 'b' },
+    UNLINK: { name: 'é.txt' },
+    RMDIR: { name: 'é.txt' },
+    RENAME: { name: 'a', to: { nodeId: 2, name: 'b' }, flags: 0 },
+    RENAME2: { op: 'RENAME', name: 'a', to: { nodeId: 2, name: 'b' }, flags: 1 },
+    WRITE: { handle: 9, offset: 2 ** 40, bytes: Buffer.from('1234567\0') },
+    FSYNC: { handle: 9, isDataOnly: true },
+    SETATTR: { attributes: { size: 2 ** 40, mode: 0o640, mtimeS: 7.5 + 5e-7, uid: undefined } },
+    FSYNCDIR: {},
     OPENDIR: {},
     STATFS: {},
     FLUSH: { op: 'UNKNOWN' },
@@ -67,7 +80,8 @@ testOrSkip(test, 'every reply has the bytes of its structure in fuse.h', skip, (
     attributes: fuse.encodeAttributes(attributes),
     open: fuse.encodeOpen({ handle: 9, keepsCache: true }),
     rows: fuse.encodeRows([{ name: 'é.txt', id: ID, mode: attributes.mode, found }], 4),
-    statfs: fuse.encodeStatfs(),
+    statfs: fuse.encodeStatfs({ blocks: 5, bfree: 4, bavail: 3, files: 2, ffree: 1, bsize: 512 }),
+    written: fuse.encodeWritten(8),
     invalidation: fuse.encodeInvalidation(ID),
     ...Object.fromEntries(Object.keys(fuse.ERRNO).map((errno) => [errno, fuse.encodeReply(8, errno)[0]])),
   };

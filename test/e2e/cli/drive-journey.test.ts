@@ -174,7 +174,7 @@ onLaptop('the daemon never enters the drive, and a later folder above it skips i
     ['download_file', 'lab', 'docs/plan.txt', join(alias, 'copy')],
     ['download_file', 'lab', 'docs/', join(alias, 'video')],
   ]) {
-    safety.match(await laptop.refusal(...words), /^INVALID_ARGUMENT: .* is in the read-only drive/, words.join(' '));
+    safety.match(await laptop.refusal(...words), /^INVALID_ARGUMENT: .* is in the drive/, words.join(' '));
   }
   safety.match(await laptop.refusal('upload_file', bob.root, 'lab'), /contains the drive/);
 
@@ -207,7 +207,7 @@ onLaptop('at a terminal, a group that does not fit is left in the drive', mountR
     const options = { socket: folder.member.socket, terminal: true, env: world.env };
     const mt = new RunningMt(['sync', 'lab', folder.root, '--quiet', '--timeout', '60'], options);
     await mt.shows('Sync that selection?');
-    assert.match(mt.stdout, /Without video \(9\.0 MB\), it fits[\s\S]*a read-only drive at/);
+    assert.match(mt.stdout, /Without video \(9\.0 MB\), it fits[\s\S]*a drive at/);
     mt.type('y\r');
     assert.is((await mt.done).exit, 0);
     await settle(folder);
@@ -292,6 +292,27 @@ onLaptop('on the page, a group that does not fit is left in the drive', noBrowse
   }),
 );
 
+onLaptop('on the page, one click makes a group that does not fit writable', noBrowser ?? mountRefusal(), (laptop) =>
+  laptop.withSmallDisk(async (folder) => {
+    const { world, ann } = laptop;
+    ann.file('video/take1', 9 * MIB);
+    await settle(ann);
+    await ann.member.ok('remove_member', 'lab', 'bob', '--yes');
+    await folder.member.ok('join', (await ann.member.ok('invite', 'lab')).code);
+    await folder.member.ok('top_folder', join(folder.root, '..'));
+
+    await visit(world, folder.member, async ({ page }) => {
+      await page.getByRole('button', { name: 'Save in the drive' }).waitFor();
+      await inspectWidths(page, 'drive-save-offer');
+      await click(page, 'Save in the drive');
+      await page.getByText('Open and save the files of lab in ~/Drive/lab.').waitFor();
+      await inspectWidths(page, 'drive-saving');
+      await run('sh', ['-c', 'printf cut > "$0"', join(laptop.drive, 'lab/video/notes.txt')]);
+      await ann.untilHas('video/notes.txt', 'cut');
+    });
+  }),
+);
+
 /** Stand-ins for the programs of macOS, which keep the mount table in a file. */
 const MAC_TOOLS = {
   mount_webdav: 'echo "$6 on $7 (webdav, nodev, read-only, mounted by bob)" > "$HOME/table"',
@@ -319,7 +340,7 @@ test(
         const url = mountedUrl();
         assert.is(await (await fetch(`${url}lab/plan.txt`)).text(), 'plan');
         const download = () => laptop.refusal('download_file', 'lab', 'plan.txt', join(laptop.drive, 'lab/copy'));
-        await until('the daemon has listed the drive', async () => /is in the read-only drive/.test(await download()));
+        await until('the daemon has listed the drive', async () => /is in the drive/.test(await download()));
         const [agent] = readdirSync(inHome('Library/LaunchAgents'));
         assert.match(readFileSync(inHome(`Library/LaunchAgents/${agent}`), 'utf8'), '<string>supervise</string>');
 

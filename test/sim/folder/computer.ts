@@ -2,6 +2,7 @@
 // at any step.
 
 import Database from 'better-sqlite3';
+import { NO_PATH } from '../../../codec/group-path.ts';
 import { conflictOriginalOf } from '../../../daemon/base/system/conflict-name.ts';
 import { SharedDisk } from '../../../daemon/folder/core/shared-disk.ts';
 import { FolderDb } from '../../../daemon/folder/engine/database/folder-db.ts';
@@ -57,6 +58,8 @@ export class Computer {
   hasLostEvents = false;
   /** A command of its user is running. */
   isCommanded = false;
+  /** Its daemon changes the disk for a program that works in the drive. */
+  isServingDrive = false;
   /** Its user has set `--archive-limit` at some time. */
   hasArchiveLimit = false;
   /** For its next start. */
@@ -91,6 +94,8 @@ export class Computer {
     const place = { path: '/folder', inode: 1n, groupMadeAt: null };
     this.record = { ...DEFAULT_SETTINGS, ...place, id: tokenOf(name), userId: name, groupId: 'g', mode };
     if (this.isStore) this.record = { ...this.record, isArrived: true };
+    if (sim.scenario.hasDrive && name === 'bob')
+      this.record = { ...this.record, isHidden: true, selection: { only: [NO_PATH], skip: [] } };
     this.fs = new FileSystem(() => sim.tick(), disk);
     this.fs.onEvent = (directory, entry) => {
       const { running } = this;
@@ -149,7 +154,7 @@ export class Computer {
         if (what !== null) sim.trace(`  ${this.name}: ${what}`);
       },
       gate: () => new Promise((resolve) => running.gates.push(resolve)),
-      onDestroyed: (node, whole) => sim.ledger.onDaemonDestroyed(this, node, whole),
+      onDestroyed: (node, whole) => void (this.isServingDrive || sim.ledger.onDaemonDestroyed(this, node, whole)),
       onDiscarded: (node) => sim.ledger.onDaemonDiscarded(this, node),
       onDirectoryChanged: (path) => {
         sim.links.onDaemonChanged(this, path);

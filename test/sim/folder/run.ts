@@ -3,6 +3,7 @@
 import { closeState } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 import type { Computer } from './computer.ts';
+import { actInDrive, DRIVE_ACTIONS, type DriveAction } from './drive.ts';
 import { editStopped } from './entry-marks.ts';
 import { destroy, FAULTS, heal } from './faults.ts';
 import { checkAtRest, groupPicture, pictureOf } from './invariants.ts';
@@ -108,6 +109,8 @@ class Run {
     } else if (kind === 'redirect') {
       const computer = sim.scenario.isAlone ? this.#worker : this.#withUser(action.computer);
       await sim.writers.redirect(computer, (write) => this.#asUser(computer, write));
+    } else if (DRIVE_ACTIONS.includes(kind as DriveAction)) {
+      await actInDrive(sim, sim.computers[action.computer]!, kind as DriveAction);
     } else this.#perform(action);
     return true;
   }

@@ -1,13 +1,14 @@
 // A scenario is everything that a seed decides in advance: the disks, and a list of actions that can be shrunk.
 import type { Mode } from '../../../daemon/folder/core/steps.ts';
 import { Prng } from '../cluster/prng.ts';
+import type { DriveAction } from './drive.ts';
 import type { FAULTS } from './faults.ts';
 import { LATE_STORE_FROM_SEED, lateStoreScenarioOf } from './store.ts';
 import type { USER_ACTIONS } from './users.ts';
 
 /** Actions that take time: run.ts plays them. */
 type Episode = 'handOver' | 'rest' | 'keepWriting' | 'redirect' | 'loseMarker';
-export type ActionKind = keyof typeof USER_ACTIONS | keyof typeof FAULTS | Episode;
+export type ActionKind = keyof typeof USER_ACTIONS | keyof typeof FAULTS | Episode | DriveAction;
 
 export interface Action {
   readonly kind: ActionKind;
@@ -26,6 +27,8 @@ export interface Scenario {
   readonly third: Mode;
   /** The third computer is the server's store, which has a seat instead of a membership. */
   readonly hasStore?: true;
+  /** The second computer's folder is hidden, and its user works in the drive. */
+  readonly hasDrive?: true;
   /** Ignore rules come and go. */
   readonly hasRules: boolean;
   readonly theme: string;
@@ -257,6 +260,25 @@ function operatorScenarioOf(seed: number): Scenario {
   return { ...themedScenarioOf(seed), theme: 'operator', isAlone: false, actions, ...store };
 }
 
+/** A million seeds from here on have a user who works in the drive, beside two who work in folders. */
+const DRIVE_FROM_SEED = 31_000_000;
+const DRIVE_WORK = kinds('driveWrite driveWrite driveWrite driveAppend driveRemove driveRemove driveRename cleanDisk');
+const BESIDE_DRIVE = kinds('create edit edit remove rename renameDirectory mkdir rest rest');
+const DRIVE_FAULTS = kinds('kill start start start network pause loseEvents');
+
+function driveScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = themedScenarioOf(seed);
+  const planting = [...PLANTING, 'rest' as const].map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
+  const work = scenario.actions.map((action): Action => {
+    if (prng.chance(0.15)) return { ...action, kind: prng.pick(DRIVE_FAULTS) };
+    if (prng.chance(0.6)) return { ...action, kind: prng.pick(DRIVE_WORK), computer: 1 };
+    return { ...action, kind: prng.pick(BESIDE_DRIVE), computer: prng.pick([0, 2]) };
+  });
+  const setting = { theme: 'drive', isAlone: false, hasRules: false, hasDrive: true } as const;
+  return { ...scenario, ...setting, actions: [...planting, ...work] };
+}
+
 /** The first seed of each kind of scenario. */
 export const RANGES = [
   0,
@@ -272,9 +294,11 @@ export const RANGES = [
   STORE_FROM_SEED,
   LATE_STORE_FROM_SEED,
   OPERATOR_FROM_SEED,
+  DRIVE_FROM_SEED,
 ];
 
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= DRIVE_FROM_SEED && seed < DRIVE_FROM_SEED + 1_000_000) return driveScenarioOf(seed);
   if (seed >= OPERATOR_FROM_SEED && seed < OPERATOR_FROM_SEED + 1_000_000) return operatorScenarioOf(seed);
   if (seed >= STORE_FROM_SEED && seed < STORE_FROM_SEED + 1_000_000) return storeScenarioOf(seed);
   if (seed >= LATE_STORE_FROM_SEED && seed < LATE_STORE_FROM_SEED + 1_000_000)

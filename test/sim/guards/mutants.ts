@@ -711,7 +711,7 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
   {
     name: 'the drive gives two versions one inode',
-    file: 'cli/drive/file-system.ts',
+    file: 'cli/drive/nodes.ts',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: source text
     find: '${entry.hash} ${entry.offset} ${entry.size} ${entry.changed_at} ',
     replace: '',
@@ -730,6 +730,34 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: 'if (isLocalOnly) throw',
     replace: 'if (false) throw',
     test: [DRIVE, 'an indexer'],
+  },
+  {
+    name: 'a second drive takes saves',
+    file: 'cli/drive/saves-lock.ts',
+    find: 'if (lock) return lock;',
+    replace: 'return lock ?? new DisposableStack();',
+    test: ['cli/drive/saves', 'only one drive'],
+  },
+  {
+    name: "the drive publishes a disk cleaner's deletion",
+    file: 'daemon/folder/core/reconcile.ts',
+    find: '(row.marks.removed || isRenamed(row, view))',
+    replace: 'true',
+    test: ['cli/drive/saves', 'a disk cleaner'],
+  },
+  {
+    name: 'the drive publishes the copy of a private file',
+    file: 'daemon/folder/engine/private/drive-copies.ts',
+    find: 'if (!source) return;',
+    replace: 'if (!source || name) return;',
+    test: ['cli/drive/saves', 'private file stays private'],
+  },
+  {
+    name: 'the drive overwrites an absent file on a full disk',
+    file: 'daemon/folder/engine/commands/drive.ts',
+    find: 'disk.space().freeBytes < remote.size',
+    replace: 'false',
+    test: ['cli/drive/saves', 'no room for its size'],
   },
   // The store in a bucket.
   {

@@ -38,7 +38,9 @@ function rebase({ trees, record }: Workspace, from: string, to: string, clearsRe
     const { path, local, marks: own } = trees.get(to + row.path.slice(from.length));
     // The base of a file that a stopped one has displaced does not bring that one's mark.
     const withheld = local && isSameFile(row.base.local, local) ? undefined : own.withheld;
-    const marks = { ...own, withheld, ...entryMarks(row.marks), ...unverifiedMarksOf(row) };
+    // An entry that the user has deleted in a renamed directory is still to be deleted at its new path.
+    const removal = !local && row.marks.removed && { removed: row.marks.removed };
+    const marks = { ...own, withheld, ...entryMarks(row.marks), ...unverifiedMarksOf(row), ...removal };
     // The scanner has already marked an entry that arrived at a deselected path. Elsewhere the selection may still
     // follow the move.
     if (!isSelected(path, record.selection)) marks.deselected = own.deselected;

@@ -53,6 +53,8 @@ export interface Sibling {
   originOf(directory: Local): (Origin & { readonly entries: readonly PrivateEntry[] }) | null;
   /** The rule that would have kept an entry of that directory private. */
   ruleIn(origin: Origin, name: string, isDirectory: boolean): string | null;
+  /** Whether it has a private entry with this name in any directory. */
+  hasPrivateName(name: string, isDirectory: boolean): boolean;
   /** The rule that has kept this very entry private, if it is a marked directory or waits for confirmation. */
   ruleOf(entry: Stat): string | null;
 }

@@ -204,7 +204,10 @@ export class Edits {
       };
       await scan();
       preconditions.reset();
+      const present = presentInDrive(this.#deps, paths);
       const done = await (async () => ({ result: await work(this.#deps) }))().catch((error: unknown) => ({ error }));
+      const { workspace, driveRecords } = this.#deps;
+      for (const path of present) if (!workspace.disk.stat(workspace.diskPath(path))) driveRecords.onRemoved(path);
       preconditions.reset();
       await scan();
       return done;
@@ -213,6 +216,12 @@ export class Edits {
     await this.#tasks.nextChange(ROUND_MS_MAX);
     return outcome.result;
   }
+}
+
+/** Returns the entries of a hidden folder at and below these paths. Their removal is published only with a mark. */
+function presentInDrive({ workspace: { policy, trees } }: Deps, paths: readonly string[]): string[] {
+  const rows = policy.isInDrive ? paths.flatMap((path) => [trees.get(path), ...trees.below(path)]) : [];
+  return rows.flatMap(({ path, local }) => (local?.inode ? path : []));
 }
 
 function explain(error: unknown, path: string): unknown {
@@ -427,7 +436,8 @@ function requireRight(deps: Deps, row: Row): void {
   if (remote && remote.kind !== 'directory' && !workspace.policy.mayRemove(remote)) throw forbidden(deps, row);
 }
 
-function forbidden({ workspace: { policy, groupId } }: Deps, { path, remote }: Row): MtError {
+/** Returns the error that explains why the user may not change the row's entry. */
+export function forbidden({ workspace: { policy, groupId } }: Deps, { path, remote }: Row): MtError {
   if (policy.isArchived) return archivedError(groupId);
   const holder = remote && policy.lockedBy?.(remote);
   if (holder) return new MtError('LOCKED', `${path} is locked by ${holder}`, `Ask ${holder} to unlock it.`);

@@ -85,6 +85,7 @@ export const MARKS_FORMAT = storedFormat<Marks>({
   stopped: 'stopped',
   withheld: 'withheld',
   deselected: 'deselected',
+  removed: 'removed',
   confirmed: 'confirmed',
   unapplied: ['unapplied', UNAPPLIED_FORMAT],
   purge: [

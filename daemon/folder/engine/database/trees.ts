@@ -161,6 +161,11 @@ export class Trees implements TreeView {
     return [...rows, ...plain.map((stored) => halvesOf(decodeRow(stored), split).arrived)];
   }
 
+  /** Returns a page of a directory's stored rows, by name, without the plain rows that a split move brings here. */
+  childrenAfter(path: string, name: string, limit: number): Row[] {
+    return this.#select('parent = ? AND name > ? ORDER BY name LIMIT ? + 0', path, name, limit);
+  }
+
   /**
    * Returns a directory's rows for a scan. A plain file has only its stored stamp, by name, since decoding a row costs
    * more than a `stat`.

@@ -242,10 +242,12 @@ export class Exclusions {
     if (!this.#readsGitignores || !hasMarker || leafName(path) === GITIGNORE) return false;
     return directoriesAbove(path).some((directory) => {
       if (!this.#mayApply(directory, path)) return false;
-      const { path: file, base, local, remote, state } = trees.get(join(directory, GITIGNORE));
+      const row = trees.get(join(directory, GITIGNORE));
+      const { path: file, base, local, remote, state } = row;
       if (remote?.kind !== 'file' || state === 'ignored' || isSame(local, remote)) return false;
-      // A deselected .gitignore is fetched only where those files count as rules.
-      if (!this.#rules!.usesGitignore && !policy.isSelected(file)) return false;
+      // A deselected .gitignore is fetched only where those files count as rules, and for the drive.
+      const isFetched = policy.isInDrive ? policy.want(row) !== 'evict' : policy.isSelected(file);
+      if (!this.#rules!.usesGitignore && !isFetched) return false;
       return !isSame(remote, base?.remote) && (!local || state !== 'problem');
     });
   }

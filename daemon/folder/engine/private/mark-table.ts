@@ -63,6 +63,12 @@ export class MarkTable {
     return this.#places.get(parentOf(path))?.marks.get(leafName(path));
   }
 
+  /** Reports whether any directory has a marked entry with this name, and of this kind. */
+  hasName(name: string, isDirectory: boolean): boolean {
+    for (const { marks } of this.#places.values()) if (marks.get(name)?.isDirectory === isDirectory) return true;
+    return false;
+  }
+
   marksIn(directory: string): [name: string, mark: PrivateMark][] {
     return [...(this.#places.get(directory)?.marks ?? [])];
   }

@@ -304,6 +304,7 @@ export class Batch {
     if (isOwnDotName(row)) workspace.exclusions.privateFiles.markOwnDotName(row, false);
     if (workspace.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
       throw new StaleScan(path);
+    this.#deps.driveRecords.fetchGitignoresAbove(path);
     const isWaiting = workspace.exclusions.awaitsGitignore(path);
     if (!isWaiting) return false;
     // A refusal stands meanwhile, or each retry of the .gitignore would report two states to the trackers.

@@ -19,6 +19,7 @@ import { Scanner } from '../scan/scanner.ts';
 import { OutgoingMoves } from '../siblings/outgoing-moves.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { DirectoryMoves } from './directory-moves.ts';
+import { DriveRecords } from './drive-records.ts';
 import { Guard } from './guard.ts';
 
 /** All components of one folder's engine. */
@@ -43,6 +44,7 @@ export class Deps {
   readonly outgoingMoves: OutgoingMoves;
   readonly guard: Guard;
   readonly directoryMoves: DirectoryMoves;
+  readonly driveRecords: DriveRecords;
 
   constructor(workspace: Workspace) {
     this.workspace = workspace;
@@ -65,5 +67,6 @@ export class Deps {
     this.publisher = new Publisher(workspace, this.preconditions, this.committer);
     this.evictor = new Evictor(this);
     this.directoryMoves = new DirectoryMoves(workspace, this.guard);
+    this.driveRecords = new DriveRecords(workspace, this.scanner, this.guard);
   }
 }

@@ -415,8 +415,10 @@ export class Scanner {
     const workspace = this.#workspace;
     const spelled = spelling === leafName(row.path) ? undefined : spelling;
     const isUnchanged = isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling);
-    // The mark `vanishing` must end with the debounce, even if the entry is as before.
-    const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
+    // The marks `vanishing` and `removed` must end, even if the entry is as before.
+    const isBack =
+      (row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled') ||
+      (row.marks.removed && local !== null && !isVanished(local));
     if (isUnchanged && !isBack) return;
 
     workspace.flushes.onChange();
@@ -469,6 +471,7 @@ export class Scanner {
       spelling,
       corrupt: undefined,
       movedTo: undefined,
+      removed: isVanished(local) ? row.marks.removed : undefined,
       interrupted: local.kind === 'unsettled' ? row.marks.interrupted : undefined,
       bornTogether: this.#isBornTogether(row.base, local),
       placed: isPlaced || undefined,
@@ -621,12 +624,17 @@ export class Scanner {
   }
 }
 
+/** Reports whether the entry stands for an absence that is being debounced. */
+function isVanished({ kind, inode }: Local): boolean {
+  return kind === 'unsettled' && inode === '';
+}
+
 function marksOfMissing({ base, marks }: Row): Marks {
-  const { incoming, formerIncoming, rule, interrupted, unverified, listedAtMs } = marks;
+  const { incoming, formerIncoming, rule, interrupted, removed, unverified, listedAtMs } = marks;
   const doubt = hasContent(base?.local) && { unverified, listedAtMs, wasMissing: unverified };
   const deletion = marks.deselected === 'vanishing' && ({ deselected: 'stays' } as const);
   // The file manager confirms a deletion before the scan finds it.
   const confirmation = marks.confirmed === '' && { confirmed: '' };
-  const ofBase = base && { rule, interrupted, ...entryMarks(marks), ...deletion, ...doubt, ...confirmation };
+  const ofBase = base && { rule, interrupted, removed, ...entryMarks(marks), ...deletion, ...doubt, ...confirmation };
   return { incoming, formerIncoming, ...ofBase };
 }

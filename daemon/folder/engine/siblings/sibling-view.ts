@@ -146,6 +146,10 @@ export class SiblingView implements Sibling {
     return found.find(({ source }) => source !== 'built-in')?.rule ?? null;
   }
 
+  hasPrivateName(name: string, isDirectory: boolean): boolean {
+    return this.#workspace.exclusions.privateFiles.table.hasName(name, isDirectory);
+  }
+
   ruleOf(entry: Stat): string | null {
     const { exclusions, waitingEntries } = this.#workspace;
     const rule = exclusions.privateFiles.waitingRuleOf(entry) ?? exclusions.crossings.ruleOfDirectory(entry);

@@ -1,18 +1,24 @@
 // Reading through the drive: the right bytes or an error with a cause, also from a handle that was opened long ago.
+// Saving in it: a folder becomes hidden, and the oracles of every folder judge the result.
 import { hash as digest } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CallError } from '../../../../cli/drive/file-system.ts';
+import { CallError } from '../../../../cli/drive/call-error.ts';
 import { isMtError } from '../../../../codec/errors.ts';
+import { DirectDrive } from '../../../harness/drive.ts';
 import { driveOf } from '../oracles/drives.ts';
 import type { Computer } from '../world/computer.ts';
 import { isWithin } from '../world/disks.ts';
-import { GROUP } from '../world/group.ts';
+import { GROUP, IN_GROUP } from '../world/group.ts';
 import type { World } from '../world/world.ts';
-import { type StepKinds, step, withOne } from './step-kind.ts';
+import { begin } from './folders.ts';
+import { type Draw, type StepKinds, step, withOne } from './step-kind.ts';
 
 /** The drive's own timeout is short, and it remembers a failure. So a call without a cause is repeated this long. */
 const PATIENCE_MS = 20_000;
 const POLL_MS = 250;
+
+/** An ended folder moves up by one level, and must stay in the home. */
+const HIDDEN = 'Drives/Hidden';
 
 type Opened = Pick<Computer['driveHandles'][0], 'path' | 'hash' | 'isInItem'>;
 
@@ -47,7 +53,64 @@ export const DRIVE_STEPS: StepKinds = {
       for (const opened of me.driveHandles.splice(0, 2)) await checkHandle(world, me, opened);
     },
   }),
+
+  drive_sync: step({
+    feature: 'drive',
+    weight: 2,
+    draw: ({ world, me }) => !world.receiverOf(me) && {},
+    run: (world, me) =>
+      world.receiverOf(me) ??
+      begin(world, me, HIDDEN, GROUP, () =>
+        world.run(me, 'sync_in_drive', { ...IN_GROUP, path: me.at(HIDDEN), yes: true }),
+      ),
+  }),
+
+  drive_save: step({
+    feature: 'drive',
+    weight: 8,
+    draw: (draw) =>
+      withPath(draw, [...draw.paths.filter((path) => !path.includes('/')), ...draw.world.group.files.keys()]),
+    run: (world, me, { name, n }) =>
+      changeInDrive(world, me, name, (drive, path) => drive.write(path, world.disks.newContent(me, { n }).bytes)),
+  }),
+
+  drive_rm: step({
+    feature: 'drive',
+    weight: 3,
+    draw: (draw) => withPath(draw, draw.world.group.files.keys()),
+    run: (world, me, { name }) => changeInDrive(world, me, name, (drive, path) => drive.remove(path)),
+  }),
 };
+
+function withPath({ world, me, random, n }: Draw, names: Iterable<string>) {
+  return world.receiverOf(me)?.path === HIDDEN && withOne(random, names, (name) => ({ name, n }));
+}
+
+/** Makes a program's change, which the drive may refuse. */
+async function changeInDrive(
+  world: World,
+  me: Computer,
+  name: string,
+  change: (drive: DirectDrive, path: string) => Promise<void>,
+) {
+  if (world.receiverOf(me)?.path !== HIDDEN) return;
+  const drive = DirectDrive.saving(me.socket);
+  world.scan();
+  try {
+    await change(drive, `${GROUP}/${name}`);
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    world.trace.push(`    drive: ${error.message}`);
+  } finally {
+    drive.close();
+  }
+  world.scan((who, path) => who === me.name && path === `${HIDDEN}/${name}`);
+  world.leaks.exposeToFolders(me, `${HIDDEN}/${name}`);
+}
+
+function isExpected(error: unknown): error is Error {
+  return error instanceof CallError || (isMtError(error) && !isMtError(error, 'INTERNAL', 'PROTOCOL'));
+}
 
 async function checkHandle(world: World, me: Computer, { handle, ...opened }: Computer['driveHandles'][0]) {
   const { path, hash } = opened;
@@ -73,8 +136,7 @@ async function unlessUnavailable<T>(
     try {
       return await call();
     } catch (error) {
-      const isExpected = error instanceof CallError || (isMtError(error) && !isMtError(error, 'INTERNAL', 'PROTOCOL'));
-      if (!isExpected) throw error;
+      if (!isExpected(error)) throw error;
       const mustWork = await isAvailable(world, me, file);
       if (mustWork && performance.now() < endMs) continue;
       world.trace.push(`    drive: ${error.message}`);

@@ -59,17 +59,22 @@ export class Disks {
 
   /** Writes content number `n`. Several contents have the same size. */
   write(computer: Computer, path: string, options: { n: number; inPlace?: boolean; large?: boolean }): Content {
-    const text = `content ${options.n}\n`.padEnd(100 + 10 * (options.n % 3), '.');
-    const bytes = Buffer.concat([Buffer.alloc(options.large ? SMALL_FILE_BYTES_MAX : 0), Buffer.from(text)]);
-    const readers = new Set([computer.name]);
-    const content: Content = { n: options.n, groups: new Set(), readers, isPrivate: false, isPublished: false };
-    this.contents.set(digest('sha1', bytes), content);
-
+    const { bytes, content } = this.newContent(computer, options);
     mkdirSync(dirname(computer.at(path)), { recursive: true });
     const target = options.inPlace ? computer.at(path) : join(this.#dir, 'saving');
     writeFileSync(target, bytes);
     renameSync(target, computer.at(path));
     return content;
+  }
+
+  /** Makes the bytes that a user is about to save. */
+  newContent(computer: Computer, options: { n: number; large?: boolean }): { bytes: Buffer; content: Content } {
+    const text = `content ${options.n}\n`.padEnd(100 + 10 * (options.n % 3), '.');
+    const bytes = Buffer.concat([Buffer.alloc(options.large ? SMALL_FILE_BYTES_MAX : 0), Buffer.from(text)]);
+    const readers = new Set([computer.name]);
+    const content: Content = { n: options.n, groups: new Set(), readers, isPrivate: false, isPublished: false };
+    this.contents.set(digest('sha1', bytes), content);
+    return { bytes, content };
   }
 
   scan(computers: Iterable<Computer>): void {

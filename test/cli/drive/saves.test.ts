@@ -1,0 +1,223 @@
+// Saving in the drive, against a real tracker and daemons, without a kernel. Ann has a folder, and Bob the drive.
+import '../../harness/cheap-scrypt.cjs';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { mock } from 'node:test';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { takeSavesLock } from '../../../cli/drive/saves-lock.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { whyNoFuse } from '../../../codec/system/desktop/fuse.ts';
+import { RealDisk } from '../../../daemon/folder/disk/real-disk.ts';
+import { type LocalMember, LocalTeam } from '../../daemon/local-team.ts';
+import { DirectDrive, failureOf } from '../../harness/drive.ts';
+import { type Content, contentOf, manyFiles, undated } from '../../harness/folders.ts';
+import { safety } from '../../harness/safety.ts';
+import { SEED } from '../../harness/seed.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
+import { Prng } from '../../sim/cluster/prng.ts';
+
+const test = suite('saving in the drive');
+const check = (title: string, body: () => Promise<void> | void) =>
+  testOrSkip(test, title, whyNoFuse() === null ? null : 'needs fuse3 and koffi', body);
+let team: LocalTeam;
+let ann: LocalMember;
+let bob: LocalMember;
+let drive: DirectDrive;
+let group_id: string;
+
+test.before(async () => {
+  team = await LocalTeam.start();
+  ann = await team.member('ann');
+  bob = await team.member('bob');
+});
+test.before.each(async () => {
+  await team.nextGroup({ team: true });
+  group_id = team.groupId;
+  drive = DirectDrive.saving(bob.daemon.socket);
+});
+test.after.each(() => drive.close());
+test.after(() => team.close());
+
+const at = (path: string): string => `${group_id}/${path}`;
+const text = async (path: string): Promise<string> => (await drive.read(at(path))).toString();
+const fetchedBytes = async (): Promise<number> => (await bob.call('status', {})).bytes_downloaded;
+const setPaused = (paused: boolean) => bob.call('sync', { group_id, path: null, paused });
+
+async function start(content: Content): Promise<void> {
+  for (const [path, text] of Object.entries(content)) ann.write(path, text!);
+  await ann.call('sync', { group_id, path: ann.path(), yes: true });
+  await ann.call('wait_for_folder', { group_id });
+  await bob.call('sync_in_drive', { group_id, path: bob.path() });
+}
+
+/** Returns Ann's files once both folders have nothing left to do. */
+async function settled(): Promise<Content> {
+  for (const member of [ann, bob, ann]) await member.call('wait_for_folder', { group_id });
+  return undated(contentOf(ann.path()));
+}
+
+check('only one drive takes the saves, so that no file has two writable paths', () => {
+  const home = process.env.XDG_STATE_HOME;
+  process.env.XDG_STATE_HOME = join(team.dir, 'state');
+  try {
+    const warnings: string[] = [];
+    using first = takeSavesLock(bob.daemon.socket, () => {});
+    assert.ok(first);
+    safety.is(
+      takeSavesLock(bob.daemon.socket, ({ message }) => warnings.push(message)),
+      null,
+    );
+    assert.match(warnings[0]!, /read-only/);
+  } finally {
+    if (home === undefined) delete process.env.XDG_STATE_HOME;
+    else process.env.XDG_STATE_HOME = home;
+  }
+});
+
+check('a group with a visible folder takes no saves', async () => {
+  await start({ plan: 'one' });
+  const own = DirectDrive.saving(ann.daemon.socket);
+  safety.is(await failureOf(own.write(at('plan'), '')).finally(() => own.close()), 'EROFS');
+  assert.equal(own.refusals, [`${group_id} is read-only in the drive`]);
+});
+
+check('a file that a disk cleaner deletes in the hidden folder stays in the group', async () => {
+  await start({ plan: 'one' });
+  await drive.makeDirectory(at('out'));
+  await drive.write(at('out/render'), 'frames');
+  await drive.append(at('plan'), ' two');
+  const all = { plan: 'one two', 'out/render': 'frames' };
+  safety.equal(await settled(), all);
+
+  for (const path of ['out', 'plan']) fs.rmSync(bob.path(path), { recursive: true });
+  safety.equal(await settled(), all);
+  assert.equal([await text('out/render'), await text('plan')], ['frames', 'one two']);
+});
+
+check("the copy of another folder's private file stays private, also under rsync's temporary name", async () => {
+  await start({ plan: 'one' });
+  const project = join(team.dir, 'project');
+  fs.mkdirSync(project);
+  for (const name of ['.env', 'keys.txt']) fs.writeFileSync(join(project, name), 'secret');
+  await bob.call('create_group', { group_id: 'project', team: true });
+  await bob.call('ignore', { group_id: 'project', add: ['.env', 'keys.txt'], remove: [], local: false, yes: true });
+  await bob.call('sync', { group_id: 'project', path: project, yes: true });
+  await bob.call('wait_for_folder', { group_id: 'project' });
+
+  for (const name of ['.env', '.keys.txt.a1B2c3']) await drive.write(at(name), 'secret');
+  await drive.write(at('main.c'), 'code');
+  safety.equal(await settled(), { plan: 'one', 'main.c': 'code' });
+  await drive.rename(at('.keys.txt.a1B2c3'), at('keys.txt'));
+  safety.equal(await settled(), { plan: 'one', 'main.c': 'code' });
+  await bob.call('guard', { group_id, action: 'confirm', paths: ['keys.txt'] });
+  safety.equal(await settled(), { plan: 'one', 'main.c': 'code', 'keys.txt': 'secret' });
+  await bob.call('unsync', { group_id: 'project', yes: true });
+});
+
+check('a .gitignore that is not on this disk keeps a new file private', async () => {
+  await start({ 'app/.gitignore': '.token\n' });
+  await drive.write(at('app/.token'), 'secret');
+  safety.equal(await settled(), { 'app/.gitignore': '.token\n' });
+});
+
+check('an absent file is not overwritten if the disk has no room for its size', async () => {
+  await start({ export: 'the good version' });
+  const space = mock.method(RealDisk.prototype, 'space', () => ({ freeBytes: 8, totalBytes: 2 ** 30 }));
+  safety.is(await failureOf(drive.write(at('export'), 'the fir')), 'ENOSPC');
+  space.mock.restore();
+  safety.equal(await settled(), { export: 'the good version' });
+});
+
+check(
+  "absent files are overwritten, replaced and deleted without a fetch, and a colleague's edit is kept",
+  async () => {
+    await start({ 'd/a': 'a', 'd/b': 'b', 'e/gone': 'c', both: 'old', edited: 'old' });
+    const before = await fetchedBytes();
+    await setPaused(true);
+    await drive.write(at('d/a'), 'new a');
+    await drive.write(at('d/temporary'), 'new b');
+    await drive.rename(at('d/temporary'), at('d/b'));
+    await drive.removeAll(at('e'));
+    await drive.write(at('both'), "Bob's");
+    await drive.remove(at('edited'));
+    assert.equal(await drive.list(group_id), ['both', 'd/']);
+
+    for (const path of ['both', 'edited']) ann.write(path, "Ann's");
+    await ann.call('wait_for_folder', { group_id });
+    await setPaused(false);
+    const copies = { both: "Ann's", 'both (bob DATE)': "Bob's", edited: "Ann's" };
+    safety.equal(await settled(), { 'd/a': 'new a', 'd/b': 'new b', ...copies });
+    assert.is(await fetchedBytes(), before);
+    assert.is((await bob.call('list_versions', { group_id, file_name: fileNameOfPath('d/b') })).versions.length, 2);
+  },
+);
+
+check('a new file costs one call to the daemon', async () => {
+  await start({ plan: 'one' });
+  const { id } = await drive.stat(group_id);
+  drive.calls.length = 0;
+  assert.is(await failureOf(drive.files.lookup(id, 'new')), 'ENOENT');
+  await drive.files.create({ nodeId: id, name: 'new' }, { mode: 0o644, flags: fs.constants.O_WRONLY });
+  assert.equal(drive.calls, ['find_in_drive']);
+});
+
+check('the guard holds the removal of a large absent directory, and undoing it fetches nothing', async () => {
+  const files = manyFiles('raw', 120);
+  await start(files);
+  const before = await fetchedBytes();
+  await drive.removeAll(at('raw'));
+  await until('the guard holds', async () => (await bob.call('show_folder', { group_id })).held);
+  await bob.call('guard', { group_id, action: 'undo' });
+  safety.equal(await settled(), { ...files });
+  assert.is((await drive.list(at('raw'))).length, 120);
+  assert.is(await fetchedBytes(), before);
+});
+
+check('random calls have the results that they have in a plain directory', async () => {
+  const random = new Prng(SEED);
+  await start({ 'a/a': '1', 'a/b/a': '2', 'b/c': '3', c: '4' });
+  const plain = join(team.dir, 'plain');
+  fs.cpSync(ann.path(), plain, { recursive: true, filter: (path) => !path.endsWith('.mt-kept') });
+  const draw = () => Array.from({ length: random.int(1, 3) }, () => random.pick(['a', 'b', 'c'])).join('/');
+  const trace: string[] = [];
+
+  for (let step = 0; step < 120; step++) {
+    const path = draw();
+    const to = draw();
+    const line = `step ${step}`;
+    const onDisk = join(plain, path);
+    const stats = await fs.promises.stat(onDisk).catch(() => null);
+    const calls = {
+      mkdir: [() => fs.promises.mkdir(onDisk), () => drive.makeDirectory(at(path))],
+      remove: [() => fs.promises[stats?.isDirectory() ? 'rmdir' : 'unlink'](onDisk), () => drive.remove(at(path))],
+      rename: [() => fs.promises.rename(onDisk, join(plain, to)), () => drive.rename(at(path), at(to))],
+      write: [() => fs.promises.writeFile(onDisk, line), () => drive.write(at(path), line)],
+      append: [() => fs.promises.appendFile(onDisk, line), () => drive.append(at(path), line)],
+    } as const;
+    const name = random.pick(Object.keys(calls)) as keyof typeof calls;
+    if ((name === 'write' && stats?.isDirectory()) || (name === 'append' && !stats?.isFile())) continue;
+    // The kernel itself refuses a path through a file.
+    const isThroughFile = (other: string) =>
+      [1, 2].some((depth) => isFile(join(plain, ...other.split('/').slice(0, -depth))));
+    if (isThroughFile(path) || isThroughFile(to)) continue;
+
+    const result = await failureOf(calls[name][1]());
+    trace.push(`${name} ${path} ${to}: ${result}`);
+    // A directory with absent files replaces nothing.
+    if (name === 'rename' && result === 'EPERM' && fs.existsSync(join(plain, to))) continue;
+    safety.is(result, await failureOf(calls[name][0]()), `seed ${SEED}: ${trace.join('\n')}`);
+    if (step % 30 === 0) await settled();
+  }
+
+  const expected = contentOf(plain);
+  for (const path of await drive.walk(group_id)) safety.is(await text(path), expected[path], path);
+  safety.equal(await settled(), expected, `seed ${SEED}: ${trace.join('\n')}`);
+});
+
+function isFile(path: string): boolean {
+  return fs.existsSync(path) && fs.statSync(path).isFile();
+}
+
+test.run();
