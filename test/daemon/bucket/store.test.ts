@@ -294,8 +294,10 @@ test('versions share parts, a free refuses a lost and a corrupt one, and a repai
     s3.fault = ({ operation, key }) => (operation === 'PUT' && isOfContent(key) ? repair.promise : null);
     harm();
     await free('file').catch(() => {});
-    safety.ok(existsSync(pathOf('file')));
+    safety.ok(existsSync(pathOf('file')), `the file stays after ${harm}`);
     await until('both versions are away', async () => (await status()).damaged === 2);
+    // Otherwise the folder frees the file as soon as it is repaired.
+    await ann.call('pin', { group_id, paths: ['file'], detach: false });
     repair.resolve(null);
     await until('both are repaired', async () => (await status()).damaged === 0);
   }

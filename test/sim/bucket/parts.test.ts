@@ -1,5 +1,5 @@
-// One story for each safeguard of shared parts. A file has one part for each letter of its name. The simulator's oracles
-// judge every run, and test/sim/guards/mutants.ts removes each safeguard in turn.
+// One story for each safeguard of shared parts. A file has one part for each letter of its name. The simulator's
+// oracles judge every run, and test/sim/guards/mutants.ts removes each safeguard in turn.
 import { readFileSync } from 'node:fs';
 import { brotliDecompressSync } from 'node:zlib';
 import { suite } from 'uvu';
@@ -82,7 +82,7 @@ test('a part that the listing lacks is not reused', async () => {
 });
 
 test('after a power cut in an upload, a purge finds its marker and its parts', async () => {
-  const cut = [always(/^PUT part/, 'lost'), [save('ABCD'), 300], 'toggleMember', 'powerCut'] as const;
+  const cut = [always(/^PUT part/, 'slow'), [save('ABCD'), 300], ['toggleMember', 0], 'powerCut'] as const;
   await story(...cut, 'purge', minutes(25), expectEmpty);
 });
 
@@ -92,7 +92,8 @@ test('the index protects a version whose marker no listing shows', async () => {
 
 test('a marker protects a version that neither the index nor the trackers know', async () => {
   const unknown = [save('ABCD'), save('EFGH'), 'backUp', save('ABCD'), save('ABCE'), hide(/^ABCE\.h/)] as const;
-  await story(...unknown, 'revertDisk', minutes(30), 'skipMonth', minutes(1), expectWhole('ABCE'));
+  const denied = always(/^GET ABCE\.h/, 'missing');
+  await story(...unknown, denied, 'revertDisk', minutes(30), 'skipMonth', minutes(1), expectWhole('ABCE'));
 });
 
 test('a head that cannot be read stops the sweep, and the status names its version', async () => {
@@ -122,8 +123,8 @@ test('an unfinished upload stops no sweep, and keeps its own parts', async () =>
 
 test('an upload that a disk image has as unfinished needs its head', async () => {
   const unfinished = [save('ABCD'), fault(/^PUT part/, 'refused'), [save('ABCE'), 300], ['backUp', 5_000]] as const;
-  const reverted = ['toggleMember', always(/^GET ABCE\.h/, 'missing'), 'revertDisk', minutes(30)] as const;
-  await story(...unfinished, ...reverted, 'skipMonth', minutes(1), expectWhole('ABCE'));
+  const reverted = ['toggleMember', always(/^GET ABCE\.h/, 'missing'), 'revertDisk', minutes(5), 'take'] as const;
+  await story(...unfinished, ...reverted, minutes(25), 'skipMonth', minutes(1), expectWhole('ABCE'));
 });
 
 test('a sweep deletes the head, then the parts, also one that the listing omits, and last the marker', async () => {

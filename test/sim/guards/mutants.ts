@@ -1019,7 +1019,7 @@ export const MUTANTS: readonly GuardMutant[] = [
     file: 'daemon/bucket/keeper/reused-parts.ts',
     find: '!needed.has(proven) || ',
     replace: 'true || ',
-    test: [PARTS, 'reused a corrupt part'],
+    test: [PARTS, 'a long reading'],
   },
   // The log archive.
   {
