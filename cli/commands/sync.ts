@@ -187,7 +187,8 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   async #syncInDrive(group_id: string, isConfirmed: boolean): Promise<void> {
     requireDriveSaves();
     const path = join(hiddenFoldersDir(process.env), group_id);
-    const hasFiles = (orNull(() => readdirSync(path)) ?? []).length > 0;
+    // A folder that has just moved out may not have removed its private directory yet.
+    const hasFiles = (orNull(() => readdirSync(path)) ?? []).some((name) => name !== '.mt-kept');
     const selection = { only: [NO_PATH], skip: [] };
     const first = hasFiles ? await this.#prepareFirstSync({ group_id, path, selection }, isConfirmed) : null;
     const yes = isConfirmed || first?.isAgreed === true;
