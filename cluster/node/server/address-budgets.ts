@@ -46,4 +46,6 @@ export class AddressBudgets {
   readonly calls = new AddressRateLimit('requests to be called', CALLS_PER_USER);
   readonly clients = new AddressRateLimit('new clients', CLIENTS_PER_ADDRESS);
   readonly streams = new Slots({ total: STREAMS.total, each: STREAMS.perAddress }, tooManyStreams);
+  /** The streams of status icons, which must not take the places of the folders' streams. A refused icon polls. */
+  readonly overviews = new Slots({ total: STREAMS.perAddress, each: STREAMS.perAddress }, tooManyStreams);
 }

@@ -13,7 +13,7 @@ import { listOwnGroups } from '../../state/queries/people-queries.ts';
 import { listOwnRequests } from '../../state/queries/queries.ts';
 import { sendersOf } from '../../state/queries/senders.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
-import { runStream, tooSlow } from './watch-stream.ts';
+import { type EndStream, type OpenStream, runStream, tooSlow } from './watch-stream.ts';
 
 interface Reading {
   /** The hash of the responses. */
@@ -23,8 +23,8 @@ interface Reading {
 }
 
 /** Streams an event at once, and whenever a periodic check finds that a response would differ. */
-export const watchOverview: Handler<'watch_overview'> = (context, caller, _params, call) =>
-  runStream(context, caller, call, (end) => {
+export const watchOverview: Handler<'watch_overview'> = (context, caller, _params, call) => {
+  const open = (end: EndStream): OpenStream => {
     let last: Reading | null = null;
     let hasChanged = false;
 
@@ -45,7 +45,9 @@ export const watchOverview: Handler<'watch_overview'> = (context, caller, _param
     // Each stream has its own phase, which spreads the queries that follow a change in a large group.
     const timer = setInterval(deliver, OVERVIEW_CHECK_MS).unref();
     return { deliver, stop: () => clearInterval(timer) };
-  });
+  };
+  return runStream(context, caller, call, open, context.budgets.overviews);
+};
 
 /** @throws MtError NOT_LOGGED_IN once the session has ended. */
 function read(context: ServerContext, caller: Caller): Reading {

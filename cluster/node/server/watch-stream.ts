@@ -7,7 +7,7 @@ import type { Caller, ServerContext } from './context.ts';
 /** Ends a stream: normally with null, otherwise with the error for its caller. */
 export type EndStream = (error: MtError | null) => void;
 
-interface OpenStream {
+export interface OpenStream {
   /** Sends the pending event: once at the start, and after each change. */
   deliver(): void;
   /** Unregisters the stream from the hub. */
@@ -21,6 +21,7 @@ export function tooSlow(): MtError {
 
 /**
  * Opens a stream after a read barrier, and delivers its first event.
+ * @param slots the budget that the stream counts against.
  * @returns when it ends normally.
  * @throws MtError the error that ended or aborted it; OVERLOADED if the caller's address has too many streams.
  */
@@ -29,8 +30,9 @@ export async function runStream<E>(
   { remote }: Caller,
   call: CallContext<E>,
   open: (end: EndStream) => OpenStream,
+  slots = budgets.streams,
 ): Promise<Record<string, never>> {
-  const leave = budgets.streams.take(remote);
+  const leave = slots.take(remote);
   try {
     await engine.readBarrier(call.timeoutMs);
     if (call.signal.aborted) throw call.signal.reason; // its caller needs no more events

@@ -10,6 +10,7 @@ import { OverviewWatch, RECONNECT_MS } from '../../../cli/desktop/overview-watch
 import { foldersOf, summarize } from '../../../cli/desktop/status.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { OVERVIEW_CHECK_MS } from '../../../codec/tracker/tracker-events.ts';
 import { speedUpSchedules } from '../../../daemon/base/system/ticks.ts';
 import { pieceSizeFor } from '../../../daemon/pieces/geometry.ts';
@@ -240,6 +241,37 @@ test('a lost tracker hurries the next poll, and what happens before the stream r
   await bob.call('join_group', { group_id: 'later' });
   assert.equal((await poll()).due, ['bob asks to join later.']);
   await untilQuiet();
+});
+
+test('a former member learns of no change in the group', async () => {
+  await untilQuiet();
+  await bob.call('create_group', { group_id: 'former', team: true });
+  await bob.call('add_member', { group_id: 'former', user_id: 'ann', role: 'admin' });
+  mkdirSync(ann.path('former'));
+  await ann.call('sync', { group_id: 'former', path: ann.path('former') });
+  await bob.call('remove_member', { group_id: 'former', user_id: 'ann' });
+  await until('the stream has nothing left to report', async () => !(await checkAtTracker()));
+
+  await bob.call('add_member', { group_id: 'former', user_id: 'cat', role: 'member' });
+  bob.write('former/plan.txt', 'only here');
+  await bob.call('sync', { group_id: 'former', path: bob.path('former') });
+  await bob.call('wait_for_folder', { group_id: 'former' });
+  assert.is(await checkAtTracker(), false);
+});
+
+test("an icon's stream takes none of the places that folders need", async () => {
+  const takes = mock.method(Slots.prototype, 'take');
+  const watching = new AbortController();
+  await Promise.all(
+    (['watch_overview', 'watch_tree'] as const).map((method) => {
+      const params = method === 'watch_tree' ? { group_id: 'one' } : {};
+      const { client } = ann.daemon.context;
+      return new Promise((onEvent) => client.watchOnce(method, params, onEvent, watching.signal).catch(() => {}));
+    }),
+  );
+  watching.abort();
+  takes.mock.restore();
+  assert.is(new Set(takes.mock.calls.map((call) => call.this)).size, 2);
 });
 
 test('a logout ends the stream', async () => {
