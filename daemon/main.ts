@@ -24,6 +24,7 @@ import { type DaemonArguments, parseArguments, USAGE } from './base/process/argu
 import { detach, logFileIn } from './base/process/detach.ts';
 import { recordStart } from './base/process/last-start.ts';
 import { hasNetworkCall } from './base/system/network-disks.ts';
+import { resumeChecks } from './base/system/ticks.ts';
 import { delayJitOptimisation, keepHeapSmall } from './base/system/v8-flags.ts';
 import { limitsAtStart } from './control/files/transfers.ts';
 import { monitorDaemon } from './control/status/metrics.ts';
@@ -56,7 +57,7 @@ async function run(args: DaemonArguments): Promise<void> {
   process.env.UV_THREADPOOL_SIZE ??= String(DAEMON_POOL_THREADS);
   process.once('exit', (code) => hasNetworkCall() && exitWithoutThreads(code));
   returnMemoryWhenIdle();
-  followAddressChanges();
+  followAddressChanges(resumeChecks);
   const log = createLog(args.logLevel, {}, logFileIn(args.dataDir));
   const fatal = exitOnUncaught(log, 'mt-peerd cannot go on');
   holdYoungGeneration();

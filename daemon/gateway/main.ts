@@ -13,6 +13,7 @@ import { printAnswer } from '../../codec/system/process/output.ts';
 import { onReloadSignal } from '../../codec/system/process/signals.ts';
 import { endStartUp } from '../../codec/system/process/start-up.ts';
 import packageJson from '../../package.json' with { type: 'json' };
+import { resumeChecks } from '../base/system/ticks.ts';
 import { keepHeapSmall } from '../base/system/v8-flags.ts';
 import { type RunningGateway, startGateway } from './gateway.ts';
 import { monitorGateway } from './metrics.ts';
@@ -44,7 +45,7 @@ async function main(): Promise<void> {
 
 async function run(args: GatewayArguments, packages: PackageDirectory | null): Promise<void> {
   returnMemoryWhenIdle();
-  followAddressChanges();
+  followAddressChanges(resumeChecks);
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'the gateway cannot go on');
   const gateway = await startGateway(args, packages, log);

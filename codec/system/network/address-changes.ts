@@ -17,9 +17,10 @@ const REPORTS_MAX = 1_000;
 
 /**
  * Subscribes to the reports, for as long as the process runs.
+ * @param onReport called when reports have arrived that the returned function has yet to find.
  * @returns a function that tells whether anything may have changed since its last call; null without such reports.
  */
-export function subscribeToAddressChanges(): (() => boolean) | null {
+export function subscribeToAddressChanges(onReport: () => void): (() => boolean) | null {
   const libc = loadLibc();
   if (!libc) return null;
   const socket = libc.func('socket', 'int', ['int', 'int', 'int']);
@@ -37,7 +38,20 @@ export function subscribeToAddressChanges(): (() => boolean) | null {
     return null;
   }
 
+  // The socket stays readable until the reports are received, so each poll ends with its first event.
+  let isPolling = false;
+  const awaitReport = (): void => {
+    isPolling = true;
+    const poll = libc.poll(fd, () => {
+      isPolling = false;
+      poll.close();
+      onReport();
+    });
+    poll.unref();
+  };
+
   return () => {
+    if (!isPolling) awaitReport();
     let count = 0;
     // A report's content does not matter, so each is received into no buffer.
     while (count < REPORTS_MAX && receive(fd, null, 0, 0) >= 0) count++;

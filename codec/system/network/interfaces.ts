@@ -122,13 +122,21 @@ const cached = {
   routed: Promise.resolve(),
 };
 
-/** Tells whether the interfaces may have changed since its last call. Without the system's reports they always may. */
-let mayHaveChanged = (): boolean => true;
+/** Tells whether the interfaces may have changed since its last call. Null without the system's reports. */
+let mayHaveChanged: (() => boolean) | null = null;
 
-/** Lists the interfaces only after the system has reported a change, where it does. For a process that polls them. */
-export function followAddressChanges(): void {
-  mayHaveChanged = orNull(subscribeToAddressChanges) ?? mayHaveChanged;
+/**
+ * Lists the interfaces only after the system has reported a change, where it does. For a process that polls them.
+ * @param onReport called when the next poll will find a report.
+ */
+export function followAddressChanges(onReport: () => void): void {
+  mayHaveChanged = orNull(() => subscribeToAddressChanges(onReport));
   cached.routesDueAtMs = 0;
+}
+
+/** Reports whether `followAddressChanges` is in force. */
+export function areChangesReported(): boolean {
+  return mayHaveChanged !== null;
 }
 
 /** Returns this computer's addresses without waiting. On macOS and Windows, new ones lack their routes at first. */
@@ -137,7 +145,8 @@ function currentAddresses(ageMsMax = CACHE_MS): readonly OwnAddress[] {
   if (nowMs - cached.listedAtMs < ageMsMax) return cached.addresses;
   cached.listedAtMs = nowMs;
   // A listing that has failed is empty, and is repeated.
-  if (!mayHaveChanged() && nowMs < cached.routesDueAtMs && cached.addresses.length > 0) return cached.addresses;
+  const isUnchanged = mayHaveChanged?.() === false;
+  if (isUnchanged && nowMs < cached.routesDueAtMs && cached.addresses.length > 0) return cached.addresses;
 
   const interfaces = orNull(networkInterfaces) ?? {};
   const listing = JSON.stringify(interfaces);

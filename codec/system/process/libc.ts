@@ -26,7 +26,7 @@ export interface Libc {
    * Makes a descriptor non-blocking, and calls back while it is readable or has failed. Node's streams refuse a device,
    * and a blocking read in the thread pool would keep the process from exiting.
    */
-  poll(fd: number, onReady: () => void): { close(): void };
+  poll(fd: number, onReady: () => void): { close(): void; unref(): void };
 }
 
 let loaded: Libc | null | undefined;

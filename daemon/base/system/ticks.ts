@@ -1,10 +1,14 @@
 // Periodic timers that fire at multiples of their interval, so that they share their wake-ups. Waking the process costs
 // an idle daemon more CPU than the checks do. They do not keep the process alive.
+import { HEARTBEAT_MS } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 
 export interface Ticker {
   stop(): void;
 }
+
+/** The interval of checks that have nothing to watch. They share the heartbeat's wake-up. */
+export const IDLE_TICK_MS = HEARTBEAT_MS;
 
 /** A timer may fire slightly early, and must not fire again for the same multiple. */
 const EARLY_MS = 2;
@@ -64,6 +68,35 @@ export function every(intervalMs: number, work: () => void): Ticker {
   };
   let cancel = atNextTick(intervalMs, run);
   return { stop: () => cancel() };
+}
+
+/** For each check that has nothing to watch, the function that returns it to its own interval. */
+const idleChecks = new Set<() => void>();
+
+/** As `every`, but only every IDLE_TICK_MS while `isIdle`. Whatever ends that state must call `resumeChecks`. */
+export function everyWhileBusy(intervalMs: number, work: () => void, isIdle: () => boolean): Ticker {
+  const stop = (): void => {
+    idleChecks.delete(resume);
+    cancel();
+  };
+  const resume = (): void => {
+    stop();
+    cancel = atNextTick(intervalMs, run);
+  };
+  const run = (): void => {
+    if (isIdle()) {
+      idleChecks.add(resume);
+      cancel = atNextTick(timerDelayMs(IDLE_TICK_MS), run);
+    } else resume();
+    work();
+  };
+  let cancel = atNextTick(intervalMs, run);
+  return { stop };
+}
+
+/** Makes every idle check run at its next regular tick, because one of them may have something to watch now. */
+export function resumeChecks(): void {
+  for (const resume of idleChecks) resume();
 }
 
 /** Resolves at the next tick, or when `signal` aborts. */

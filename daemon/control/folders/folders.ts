@@ -204,6 +204,7 @@ export async function listedStatus(
   const last = mayReuse ? lastQueries.get(folder) : undefined;
   if (!last || last.notificationCount !== folder.notificationCount || last.revision !== view.progress.revision)
     return (await currentStatus(client, folder, signal)).status;
+  if (!folder.signal.aborted && folder.quietRoot.confirm()) return statusOf(folder, last.revision);
   await diskAnswers(record.path);
   return await statusAfterRound(client, folder, last.revision, signal);
 }

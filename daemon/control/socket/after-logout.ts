@@ -13,7 +13,7 @@ import {
   runtimeSocket,
 } from '../../../codec/system/base/default-paths.ts';
 import { HAS_PIPES } from '../../../codec/system/network/pipes.ts';
-import { every } from '../../base/system/ticks.ts';
+import { everyWhileBusy } from '../../base/system/ticks.ts';
 import { listenInPrivateDirectory } from './listen.ts';
 
 const CHECK_MS = 1_000;
@@ -64,5 +64,7 @@ export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, lo
     if (!main.listening && existsSync(runtime)) await listen(main, socket);
     isChecking = false;
   };
-  return every(CHECK_MS, () => void check()).stop;
+  // Only the next login is urgent, and by then the socket is known to be gone.
+  const isInPlace = (): boolean => main.listening && existsSync(socket);
+  return everyWhileBusy(CHECK_MS, () => void check(), isInPlace).stop;
 }

@@ -17,7 +17,7 @@ import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY, type RuleChange } from '../rules/ignore.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
-import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { type FolderRecord, type FolderSettings, isKeeper } from '../rules/settings.ts';
 import { LinkCopier } from './archive/link-copies.ts';
 import type { Sibling } from './base/sibling.ts';
 import { Drive } from './commands/drive.ts';
@@ -146,6 +146,18 @@ export class Engine {
     return isDormant && !failure && !trackerError && !this.isBusy && !this.isMoving && !this.#maintenance.hasWorkSoon;
   }
 
+  /**
+   * Whether a round would only verify the root. A keeper is never quiet, since its plans and its verifier follow the
+   * rounds. Nor is a folder on a disk whose events are incomplete.
+   */
+  get isQuiet(): boolean {
+    const { failure, trackerError, settings, disk, trackers, db } = this.#workspace;
+    if (failure || trackerError || this.isBusy || this.isMoving || this.#maintenance.hasWorkSoon) return false;
+    if (settings.isStore || isKeeper(settings.record) || disk.events === 'none' || disk.events === 'coarse')
+      return false;
+    return trackers.epoch() === db.progress.epoch && this.#loop.isQuiet;
+  }
+
   /** The group's revision according to the last notification; 0 before the first. */
   get notifiedRevision(): number {
     return this.#workspace.notifiedRevision;
@@ -221,6 +233,11 @@ export class Engine {
     this.#deps.committer.isFeedCurrent = false;
     this.#loop.hasGap = true;
     this.wake();
+  }
+
+  /** Postpones the periodic round of a quiet folder, whose root the caller has found unchanged. */
+  onRootUnchanged(): void {
+    this.#maintenance.onRootUnchanged();
   }
 
   /** Starts a round if a retry or periodic work is due. Call it every few seconds. */

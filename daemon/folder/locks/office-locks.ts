@@ -52,6 +52,11 @@ export class OfficeLocks {
     this.#log = log;
   }
 
+  /** Whether a document may be open, so that `check` has work. */
+  get isWatching(): boolean {
+    return this.#lockFiles.size + (this.#engine.view.progress.documents?.length ?? 0) > 0;
+  }
+
   onEvent(diskPath: string): void {
     if (this.#isEnabled() && isLockFile(leafName(diskPath))) this.#lockFiles.add(diskPath.normalize());
   }
@@ -61,7 +66,7 @@ export class OfficeLocks {
     const { view, isMoving, signal } = this.#engine;
     if (this.#isRunning || view.failure || isMoving || signal.aborted) return;
     if (this.#isEnabled()) for (const path of this.#engine.lockFiles.takeSeenLockFiles()) this.#lockFiles.add(path);
-    if (this.#lockFiles.size + (view.progress.documents?.length ?? 0) === 0 || !this.#client.tracker) return;
+    if (!this.isWatching || !this.#client.tracker) return;
     this.#isRunning = true;
     this.#run()
       .catch((err: unknown) => this.#log.debug({ err }, 'automatic locks were not updated'))

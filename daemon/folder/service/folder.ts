@@ -9,7 +9,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import { isLogUnconfirmed } from '../../../codec/service/closed-server.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import { scheduleNowMs, timerDelayMs } from '../../base/system/ticks.ts';
+import { resumeChecks, scheduleNowMs, timerDelayMs } from '../../base/system/ticks.ts';
 import type { FolderTransfers, ProofTransfers, TransferMeters } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
@@ -26,6 +26,7 @@ import type { Clock } from '../ports/clock.ts';
 import { type FolderTrackers, hashBytesOf } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { FolderTicker, ownTurn, wakeIfDisplaced } from './pacing.ts';
+import { QuietRoot } from './quiet-root.ts';
 import { TransferStatus } from './transfer-status.ts';
 import { UnderReplicatedFiles } from './under-replicated-files.ts';
 import { listVersions } from './version-listing.ts';
@@ -71,6 +72,7 @@ export class Folder {
   readonly disk: Pick<RealDisk, 'root' | 'hasMounts' | 'hash'>;
   readonly thinFiles: UnderReplicatedFiles;
   readonly transferStatus: TransferStatus;
+  readonly quietRoot: QuietRoot;
   /** Counts the group's notifications, and the gaps in them. */
   notificationCount = 0;
   readonly #watcher: Watcher;
@@ -84,6 +86,7 @@ export class Folder {
     const watcher = new Watcher((path, isDeep) => {
       this.engine.onDiskEvent(path, isDeep);
       officeLocks.onEvent(path);
+      if (officeLocks.isWatching) this.#tick.resume();
     });
     const disk = new RealDisk(() => this.record, watcher, hasher);
     const proof = proofPortsOf(client, deps.transfers, groupId, this.signal);
@@ -102,7 +105,11 @@ export class Folder {
     });
 
     const officeLocks = new OfficeLocks(this.engine, deps);
-    this.engine.onRound = () => officeLocks.check();
+    this.quietRoot = new QuietRoot(this.engine);
+    this.engine.onRound = () => {
+      this.quietRoot.onRound();
+      officeLocks.check();
+    };
     this.view = this.engine.view;
     this.disk = disk;
     this.#watcher = watcher;
@@ -118,9 +125,11 @@ export class Folder {
       const { engine, record } = this;
       if (!engine.isBusy) officeLocks.check();
       if (engine.isResting) void wakeIfDisplaced(engine);
+      const isQuiet = this.quietRoot.confirm();
       engine.onTick();
       if (record.isActive) this.transferStatus.onTick();
-      return engine.isResting;
+      if (engine.isResting) return 'resting';
+      return isQuiet && !officeLocks.isWatching && !this.transferStatus.isSending ? 'quiet' : 'busy';
     });
     void this.#subscribe(deps);
   }
@@ -149,6 +158,7 @@ export class Folder {
   /** Called whenever the engine has yielded, as it does before each round. */
   async #onPause(): Promise<void> {
     this.#tick.resume();
+    resumeChecks();
     if (this.engine.isDormant) await ownTurn();
   }
 

@@ -2,30 +2,34 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { networkDiskAt } from '../../base/system/network-disks.ts';
-import { every, type Ticker, timerDelayMs } from '../../base/system/ticks.ts';
+import { every, IDLE_TICK_MS, type Ticker, timerDelayMs } from '../../base/system/ticks.ts';
 import { isInPlace } from '../disk/root.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { FolderSettings } from '../rules/settings.ts';
 
-const TICK_MS = 2_000;
-const RESTING_TICK_MS = 60_000;
+/**
+ * The interval between a folder's ticks, by its pace. That of a quiet folder is below the 10 s after which the engine
+ * verifies the root by a round.
+ */
+const TICK_MS = { busy: 2_000, quiet: 3 * IDLE_TICK_MS, resting: 60_000 } as const;
 
-/** Runs a folder's tick every TICK_MS, or every RESTING_TICK_MS while the folder rests. */
+export type Pace = keyof typeof TICK_MS;
+
+/** Runs a folder's tick at the pace that the last one has returned. */
 export class FolderTicker {
-  readonly #tick: () => boolean;
+  readonly #tick: () => Pace;
   #timer: Ticker | null = null;
   #intervalMs = 0;
   #isStopped = false;
 
-  /** @param tick returns whether the folder rests. */
-  constructor(tick: () => boolean) {
+  constructor(tick: () => Pace) {
     this.#tick = tick;
     this.resume();
   }
 
   /** Returns to the short interval, because the folder has work that may need a retry. */
   resume(): void {
-    this.#setInterval(TICK_MS);
+    this.#setInterval(TICK_MS.busy);
   }
 
   stop(): void {
@@ -37,7 +41,7 @@ export class FolderTicker {
     if (this.#isStopped || intervalMs === this.#intervalMs) return;
     this.#intervalMs = intervalMs;
     this.#timer?.stop();
-    this.#timer = every(timerDelayMs(intervalMs), () => this.#setInterval(this.#tick() ? RESTING_TICK_MS : TICK_MS));
+    this.#timer = every(timerDelayMs(intervalMs), () => this.#setInterval(TICK_MS[this.#tick()]));
   }
 }
 

@@ -64,6 +64,11 @@ export class TransferStatus {
     };
   }
 
+  /** Whether the folder may be sending, so that its estimate needs frequent samples. */
+  get isSending(): boolean {
+    return this.#sending.backlog !== null || this.#ports.meters.rates().upload > 0;
+  }
+
   /** The number of files that only this computer has, if the server's store has no room; otherwise 0. */
   get unstoredCount(): number {
     return this.#senders.find(({ is_caller, store_full }) => is_caller && store_full)?.files ?? 0;

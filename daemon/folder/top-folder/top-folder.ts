@@ -10,7 +10,7 @@ import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { hasTopMarker, markTopFolder, requireTopFolderLocation } from '../../../codec/system/files/top-folder.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { isSilent, probeDisks } from '../../base/system/network-disks.ts';
-import { every, type Ticker } from '../../base/system/ticks.ts';
+import { every, everyWhileBusy, type Ticker } from '../../base/system/ticks.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { resembles } from '../core/arrival.ts';
@@ -29,7 +29,7 @@ import { Renames } from './renames.ts';
 import { requireRoomForStore } from './store-room.ts';
 
 /** The pause between retries. Nothing reports that a disk was mounted again, or that space was freed. */
-const RETRY_MS = 10_000;
+const RETRY_MS = 9_000;
 /** How often a folder that has failed is looked for under another name. */
 const RENAME_CHECK_MS = 2_000;
 /** The causes of waiting that can end without an event. */
@@ -69,9 +69,10 @@ export class TopFolder {
   constructor(deps: TopFolderDeps) {
     this.#deps = deps;
     this.renames = new Renames(deps);
+    const isIdle = (): boolean => deps.folders.all.every(({ engine, view }) => !engine.isBusy && !view.failure);
     this.#ticks = [
       every(RETRY_MS, () => this.#isPending && this.onMemberships()),
-      every(RENAME_CHECK_MS, () => void this.#checkRenames()),
+      everyWhileBusy(RENAME_CHECK_MS, () => void this.#checkRenames(), isIdle),
     ];
   }
 

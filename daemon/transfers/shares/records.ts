@@ -1,8 +1,10 @@
 // The in-memory index of all users' shares. There may be 100,000, listed several times a second, so nothing is stored
 // twice and the list is cached until a change.
+
 import type { FileRef } from '../../../codec/ids.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
+import { resumeChecks } from '../../base/system/ticks.ts';
 import type { VersionStatus } from '../../network/flow/ports.ts';
 import type { ServableShare, ShareChange, ShareRecord } from '../../storage/database/share-table.ts';
 
@@ -31,6 +33,7 @@ export class ShareRecords {
     const groups = getOrInsert(this.#users, userId, () => new Map());
     getOrInsert(groups, groupId, () => new Map()).set(fileName, record);
     this.#lists.delete(userId);
+    resumeChecks();
   }
 
   delete({ userId, groupId, fileName }: ShareRecord): void {

@@ -7,6 +7,7 @@ import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
+import { resumeChecks } from '../../base/system/ticks.ts';
 import type { NamedContent } from '../../storage/database/copy-report-table.ts';
 import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-copy-table.ts';
 import type { ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
@@ -156,6 +157,7 @@ export class ShareVersions {
     if (replaced && replaced.path !== path) this.#keepAsSpare(replaced);
     this.#copies.set(keyOf(userId, copy), copy);
     this.#fresh.add(copy);
+    resumeChecks();
   }
 
   /**

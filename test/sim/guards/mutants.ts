@@ -552,6 +552,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [PRIVACY, 'wait after a reinstall'],
   },
   {
+    name: 'privacy: a quiet folder overlooks a record that arrives',
+    file: 'daemon/folder/service/quiet-root.ts',
+    find: ', privateRecordPath(groupId)]',
+    replace: ']',
+    test: ['daemon/folder/service/quiet-root', 'ends the quiet until a round has read it'],
+  },
+  {
     name: "privacy: another group's record is disregarded",
     file: 'daemon/folder/engine/private/recorder.ts',
     find: 'isStarting ? groupsIn(disk) : ',

@@ -43,6 +43,11 @@ export class Recorder {
     this.#waiting = waiting;
   }
 
+  /** Whether `save` has nothing to write. */
+  get isSaved(): boolean {
+    return !this.#workspace.hasMarker || this.#isForeign || this.#version() === this.#savedVersion;
+  }
+
   /** Has the record read again, as after a rollback. */
   reload(): void {
     this.#stamp = undefined;
@@ -77,9 +82,9 @@ export class Recorder {
    * @param checkpoint stores the adopted marks, before the record that they came from is replaced.
    */
   async save(checkpoint: () => Promise<void>): Promise<void> {
-    const { disk, hasMarker, record } = this.#workspace;
+    if (this.isSaved) return;
+    const { disk, record } = this.#workspace;
     const version = this.#version();
-    if (!hasMarker || this.#isForeign || version === this.#savedVersion) return;
     const directories = this.#directories();
     const bytes = Buffer.from(JSON.stringify({ folder: record.id, directories } satisfies PrivateRecord));
     const path = privateRecordPath(record.groupId);

@@ -28,7 +28,9 @@ const ROOT_CHECK_MS = 10 * SECOND_MS;
  * the root anyway.
  */
 const REMOTE_ROOT_CHECK_MS = 10 * MINUTE_MS;
-/** That interval in a dormant folder. In between, service/pacing.ts checks the marker on a local disk. */
+/** A quiet folder runs a round this often, even if service/quiet-root.ts finds its root unchanged. */
+const QUIET_ROUND_MS = 10 * MINUTE_MS;
+/** The interval of the root's check in a dormant folder. In between, service/pacing.ts checks the marker on a local disk. */
 const DORMANT_ROOT_CHECK_MS = HOUR_MS;
 /** How much longer a dormant folder pauses between safety scans and collections. */
 const DORMANT_FACTOR = 24;
@@ -55,6 +57,7 @@ export class Maintenance {
   readonly #retryAtMs: Record<RetryKind, number> = { disk: 0, source: 0, tracker: 0 };
   #sourceRetriedAtMs = 0;
   #roundAtMs = 0;
+  #rootCheckedAtMs = 0;
   #scanAtMs = Number.POSITIVE_INFINITY;
   #scanCount = 0;
   /** The latest full scans in a row that found nothing that the events had missed. */
@@ -92,8 +95,12 @@ export class Maintenance {
       isRetryDue ||
       (this.#isPolling && nowMs >= this.#pollAtMs) ||
       (nowMs >= this.#collectAtMs && this.#loop.isSettled) ||
-      nowMs >= Math.min(this.#roundAtMs + this.#rootCheckMs, this.#scanAtMs)
+      nowMs >= Math.min(this.#rootCheckedAtMs + this.#rootCheckMs, this.#scanAtMs)
     );
+  }
+
+  onRootUnchanged(): void {
+    this.#rootCheckedAtMs = Math.min(this.#workspace.clock.monotonicMs(), this.#roundAtMs + QUIET_ROUND_MS);
   }
 
   onEvent(diskPath: string): void {
@@ -140,6 +147,7 @@ export class Maintenance {
 
     const nowMs = this.#workspace.clock.monotonicMs();
     this.#roundAtMs = nowMs;
+    this.#rootCheckedAtMs = nowMs;
     this.#problemCount = this.#workspace.trees.problemCount();
     this.#scheduleScan(nowMs, nowMs - beganMs);
     this.#scheduleCollection(nowMs, isOnline);

@@ -1,13 +1,14 @@
 // The addresses at which peers can reach this daemon: local interfaces, the address that the trackers observe, and a
-// configured one. It polls once a second, since only Linux reports its changes to us, and notifies its owner.
+// configured one. It polls once a second, or less often where the system reports changes, and notifies its owner.
 
 import { isIP } from 'node:net';
 import { isLoopback, isWildcard } from '../../../../codec/auth/tracker-info.ts';
 import { type Address, formatAddress, plainHost } from '../../../../codec/ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../../../../codec/limits.ts';
+import { areChangesReported } from '../../../../codec/system/network/interfaces.ts';
 import { isTunnelled } from '../../../../codec/tracker/tunnelled.ts';
 import { PORT_DEFAULT } from '../../../base/system/listen-defaults.ts';
-import { every, type Ticker } from '../../../base/system/ticks.ts';
+import { everyWhileBusy, type Ticker } from '../../../base/system/ticks.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
 
@@ -45,7 +46,9 @@ export class LocalAddresses {
     this.#hosts = options.ownHosts();
     this.#main = this.#fallback();
     this.#update();
-    this.#timer = every(CHECK_INTERVAL_MS, () => this.refresh());
+    const isSteady = (): boolean =>
+      areChangesReported() && options.hostTowardsTrackers() !== null && options.listenPort() !== null;
+    this.#timer = everyWhileBusy(CHECK_INTERVAL_MS, () => this.refresh(), isSteady);
   }
 
   /** The primary address, which every release understands and the replicated log stores. */

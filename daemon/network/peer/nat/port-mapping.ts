@@ -6,11 +6,13 @@
 //            response: 0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
 //   map TCP  request:  0 ‖ 2 ‖ 0 0 ‖ port 2 ‖ external port 2 ‖ seconds 4
 //            response: 0 ‖ 130 ‖ result 2 ‖ epoch 4 ‖ port 2 ‖ external port 2 ‖ seconds 4
+
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { closing } from '../../../../codec/closing.ts';
 import { type Address, formatAddress } from '../../../../codec/ids.ts';
+import { resumeChecks } from '../../../base/system/ticks.ts';
 import { onRouterAnnouncement } from './router-announcements.ts';
 
 const ROUTER_PORT = 5351;
@@ -136,6 +138,7 @@ export class PortMapping {
     const ttlMs = Math.min(response.readUInt32BE(12), TTL_S) * 1_000;
     if (outside === 0 || ttlMs === 0) throw new Error('the router granted nothing');
     this.#granted = { address: { host: host.join('.'), port: outside }, port, endsAtMs: performance.now() + ttlMs };
+    resumeChecks();
     return ttlMs;
   }
 

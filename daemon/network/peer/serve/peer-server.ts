@@ -12,7 +12,7 @@ import type { PeerCall } from '../../../../codec/tracker/reach.ts';
 import { hexOf } from '../../../base/system/hex.ts';
 import { diskAnswers } from '../../../base/system/network-disks.ts';
 import { sameBytes } from '../../../base/system/same-bytes.ts';
-import { every, type Ticker } from '../../../base/system/ticks.ts';
+import { everyWhileBusy, resumeChecks, type Ticker } from '../../../base/system/ticks.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
 import type { ServableShare } from '../../../storage/database/share-table.ts';
@@ -78,7 +78,8 @@ export class PeerServer implements AdmissionGate {
     this.#bearers = new TicketBearers(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
     const tickets = this.#tickets;
     this.#groupConnections = new GroupConnections({ copies, tickets, bearers: this.#bearers, resources, log });
-    this.#timer = every(WATCH_MS, () => this.#watch());
+    const isIdle = (): boolean => this.#served.size === 0 && this.#connections().length === 0;
+    this.#timer = everyWhileBusy(WATCH_MS, () => this.#watch(), isIdle);
   }
 
   async admit(hello: WantHello, fingerprint: string): Promise<AdmittedPeer> {
@@ -128,10 +129,11 @@ export class PeerServer implements AdmissionGate {
   }
 
   #admitToGroup(ticket: Ticket): AdmittedPeer {
-    const enter = (connection: PeerConnection) =>
-      this.#tickets.isVoid(ticket)
-        ? connection.close(NO_LONGER_VALID)
-        : this.#groupConnections.add(connection, ticket.group_id);
+    const enter = (connection: PeerConnection): void => {
+      resumeChecks();
+      if (this.#tickets.isVoid(ticket)) connection.close(NO_LONGER_VALID);
+      else this.#groupConnections.add(connection, ticket.group_id);
+    };
     return { ticket, attributes: null, isOnlyReceiver: false, enter };
   }
 
@@ -367,6 +369,7 @@ export class PeerServer implements AdmissionGate {
   }
 
   #insert(served: Served): void {
+    resumeChecks();
     this.#served.set(keyOf(served, served.manifestHash), [...this.#entries(served, served.manifestHash), served]);
   }
 

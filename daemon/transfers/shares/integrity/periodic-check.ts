@@ -1,7 +1,7 @@
 // Periodically stats each share, a few at a time, so that the trackers stop listing a missing or changed file within
 // seconds. It reads no content.
 
-import { every, scheduleNowMs, type Ticker, timerDelayMs } from '../../../base/system/ticks.ts';
+import { everyWhileBusy, scheduleNowMs, type Ticker, timerDelayMs } from '../../../base/system/ticks.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { statUnchanged } from '../bulk-stat.ts';
 import type { MovedShareFinder } from './finder.ts';
@@ -31,9 +31,9 @@ export class PeriodicCheck {
 
   constructor(deps: PeriodicCheckDeps) {
     this.#deps = deps;
-    this.#timer = every(timerDelayMs(TICK_MS), () => {
-      const hasNothingToCheck = deps.shares.records().length === 0 && deps.shares.versions.isEmpty;
-      if (this.#isWalking || hasNothingToCheck) return;
+    const hasNothingToCheck = (): boolean => deps.shares.records().length === 0 && deps.shares.versions.isEmpty;
+    const check = (): void => {
+      if (this.#isWalking || hasNothingToCheck()) return;
       this.#isWalking = true;
       this.#walk()
         .catch((error: unknown) => {
@@ -43,7 +43,8 @@ export class PeriodicCheck {
         .finally(() => {
           this.#isWalking = false;
         });
-    });
+    };
+    this.#timer = everyWhileBusy(timerDelayMs(TICK_MS), check, hasNothingToCheck);
   }
 
   close(): void {

@@ -10,7 +10,7 @@ import { backoffMs } from '../../../../codec/backoff.ts';
 import { decodeManifest, type Manifest } from '../../../../codec/content/manifest.ts';
 import { MtError, toMtError } from '../../../../codec/errors.ts';
 import { userFileKey } from '../../../../codec/ids.ts';
-import { every, type Ticker } from '../../../base/system/ticks.ts';
+import { everyWhileBusy, type Ticker } from '../../../base/system/ticks.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { PieceFile } from '../../../storage/disk/piece-file.ts';
@@ -44,7 +44,8 @@ export class Repairer {
 
   constructor(deps: MaintenanceContext) {
     this.#deps = deps;
-    this.#timer = every(CHECK_INTERVAL_MS, () => this.kick());
+    const hasNoShares = (): boolean => deps.shares.records().length === 0;
+    this.#timer = everyWhileBusy(CHECK_INTERVAL_MS, () => this.kick(), hasNoShares);
   }
 
   get underWay(): number {

@@ -5,13 +5,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { ControlResult } from '../../../../codec/control/control-api.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
-import { nextTick } from '../../../base/system/ticks.ts';
+import { HOUR_MS } from '../../../../codec/time.ts';
+import { IDLE_TICK_MS, nextTick, timerDelayMs } from '../../../base/system/ticks.ts';
 import { notSharedHere } from '../errors.ts';
 import type { Throttle } from './check-pieces.ts';
 import { currentScrubRate, Pacer, type ScrubSettings } from './scrub-plan.ts';
 
 /** How often to check whether a file is due. */
 const POLL_MS = 1_000;
+/** From this interval between two scrubs on, the check shares the wake-ups of an idle daemon. */
+const LONG_INTERVAL_MS = HOUR_MS;
 /** How often a source saves its position, which bounds the work that a restart repeats. */
 export const CURSOR_MS = 30_000;
 
@@ -70,6 +73,8 @@ export class Scrubber {
   readonly #loop: Promise<void>;
   #running: ScrubStatus['running'] = null;
   #bytesChecked = 0;
+  /** Aborted to end the wait for the next check. */
+  #waiting = new AbortController();
 
   constructor(deps: ScrubberDeps, settings: ScrubSettings) {
     this.#deps = deps;
@@ -99,6 +104,7 @@ export class Scrubber {
 
   requestFullScrub(): void {
     for (const source of this.#deps.sources) source.requestFullScrub();
+    this.#waiting.abort();
   }
 
   /** Returns the counters of all sources since the daemon started. */
@@ -117,6 +123,7 @@ export class Scrubber {
 
   async close(): Promise<void> {
     this.#closing.abort();
+    this.#waiting.abort();
     await this.#loop;
   }
 
@@ -124,12 +131,14 @@ export class Scrubber {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       let isIdle = true;
+      if (this.#waiting.signal.aborted) this.#waiting = new AbortController();
       for (const source of this.#deps.sources) {
         const due = signal.aborted ? null : await source.next(this.settings);
         if (due) await this.#inBackground(due);
         isIdle &&= !due;
       }
-      if (isIdle) await nextTick(POLL_MS, signal);
+      const pollMs = this.settings.intervalMs < LONG_INTERVAL_MS ? POLL_MS : timerDelayMs(IDLE_TICK_MS);
+      if (isIdle) await nextTick(pollMs, this.#waiting.signal);
     }
   }
 

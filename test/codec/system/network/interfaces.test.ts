@@ -193,10 +193,19 @@ testOrSkip(test, 'a daemon lists the interfaces only after a change, and finds t
       process.getBuiltinModule('node:module').syncBuiltinESMExports();
       performance.now = () => 1;
       const { followAddressChanges, ownHosts } = await import(${module});
-      followAddressChanges();
+      let onReport;
+      followAddressChanges(() => onReport());
       const after = (command) => (child_process.execSync(command), ownHosts());
       const seen = ['true', 'true', 'ip addr add 10.1.0.5/32 dev lo', 'true', 'ip addr add fd00::5 dev lo nodad', 'ip link set lo down'];
-      console.log(JSON.stringify(seen.map((command) => [after(command), count])));`;
+      console.log(JSON.stringify(seen.map((command) => [after(command), count])));
+      // Each further change must wake the process.
+      const alive = setInterval(() => {}, 60_000);
+      for (const host of ['10.1.0.6', '10.1.0.7']) {
+        child_process.execSync('ip addr add ' + host + ' dev lo');
+        await new Promise((resolve) => (onReport = resolve));
+        ownHosts();
+      }
+      clearInterval(alive);`;
     const command = ['netns', 'exec', netns, process.execPath, '-e', print];
     const seen = JSON.parse(execFileSync('ip', command, { encoding: 'utf8', timeout: 60_000 }));
     const one = ['10.1.0.5'];

@@ -2,7 +2,7 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { every, nextTick } from '../../../../daemon/base/system/ticks.ts';
+import { every, everyWhileBusy, nextTick, resumeChecks } from '../../../../daemon/base/system/ticks.ts';
 import { withClock } from '../../../harness/mock-clock.ts';
 
 test(
@@ -44,6 +44,32 @@ test(
     first.stop();
     elapse(1_000);
     assert.equal(ran, ['first']);
+  }),
+);
+
+test(
+  'a check with nothing to watch runs with the heartbeats, and on time again once it is resumed',
+  withClock((elapse) => {
+    let isIdle = true;
+    const check = mock.fn();
+    const ticker = everyWhileBusy(1_000, check, () => isIdle);
+    const runsIn = (seconds: number): number => {
+      check.mock.resetCalls();
+      for (let second = 0; second < seconds; second++) elapse(1_000);
+      return check.mock.callCount();
+    };
+    runsIn(3);
+    assert.is(runsIn(60), 20);
+
+    isIdle = false;
+    resumeChecks();
+    assert.equal([runsIn(1), runsIn(1), runsIn(1), runsIn(60)], [1, 1, 1, 60]);
+
+    isIdle = true;
+    runsIn(3);
+    ticker.stop();
+    resumeChecks();
+    assert.is(runsIn(60), 0);
   }),
 );
 

@@ -10,7 +10,7 @@ import { NetworkMounts } from '../../../../codec/system/files/network-mounts.ts'
 import { listedStatus } from '../../../../daemon/control/folders/folders.ts';
 import { markerPath } from '../../../../daemon/folder/rules/ignore.ts';
 import { FolderScrub } from '../../../../daemon/folder/scrub/folder-scrub.ts';
-import { FolderTicker, ownTurn, wakeIfDisplaced } from '../../../../daemon/folder/service/pacing.ts';
+import { FolderTicker, ownTurn, type Pace, wakeIfDisplaced } from '../../../../daemon/folder/service/pacing.ts';
 
 const test = suite('dormant folders');
 const { signal } = new AbortController();
@@ -20,8 +20,8 @@ test.after.each(() => mock.reset());
 test('a resting folder ticks once a minute, until it has work again', () => {
   mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   mock.method(performance, 'now', () => Date.now());
-  let isResting = true;
-  const tick = mock.fn(() => isResting);
+  let pace: Pace = 'resting';
+  const tick = mock.fn(() => pace);
   const ticker = new FolderTicker(tick);
   const ticksInMinute = (): number => {
     tick.mock.resetCalls();
@@ -29,10 +29,10 @@ test('a resting folder ticks once a minute, until it has work again', () => {
     return tick.mock.callCount();
   };
   assert.equal([ticksInMinute(), ticksInMinute()], [2, 1]);
-  isResting = false;
+  pace = 'busy';
   ticker.resume();
   assert.is(ticksInMinute(), 30);
-  isResting = true;
+  pace = 'resting';
   ticksInMinute();
   ticker.stop();
   ticker.resume();
