@@ -159,6 +159,14 @@ test('a change that is undone and redone between two checks is still announced',
   assert.equal((await poll()).due, ['bob asks to join three.']);
 });
 
+test('an event is repeated once, since its poll may have seen a state that came and went', async () => {
+  await bob.call('create_group', { group_id: 'brief' });
+  await pollAfter(() => bob.call('remove_member', { group_id: 'elsewhere', user_id: 'ann' }));
+  await bob.call('add_member', { group_id: 'brief', user_id: 'ann', role: 'member' });
+  await bob.call('remove_member', { group_id: 'brief', user_id: 'ann' });
+  assert.equal([await checkAtTracker(), await checkAtTracker()], [true, false]);
+});
+
 test('a poll without queries still finds that a folder has gone', async () => {
   await untilQuiet();
   renameSync(ann.path('three'), ann.path('away'));

@@ -28,10 +28,10 @@ const ROOT_CHECK_MS = 10 * SECOND_MS;
  * the root anyway.
  */
 const REMOTE_ROOT_CHECK_MS = 10 * MINUTE_MS;
+/** That interval in a dormant folder. In between, service/pacing.ts checks the marker on a local disk. */
+const DORMANT_ROOT_CHECK_MS = HOUR_MS;
 /** A quiet folder runs a round this often, even if service/quiet-root.ts finds its root unchanged. */
 const QUIET_ROUND_MS = 10 * MINUTE_MS;
-/** The interval of the root's check in a dormant folder. In between, service/pacing.ts checks the marker on a local disk. */
-const DORMANT_ROOT_CHECK_MS = HOUR_MS;
 /** How much longer a dormant folder pauses between safety scans and collections. */
 const DORMANT_FACTOR = 24;
 /** Safety scans take at most this share of the time. */
