@@ -68,6 +68,7 @@ const LONG = files(
   'cluster/state/rules/groups/archiving',
   'daemon/bucket/objects/garage',
   'daemon/control/purge-item-versions',
+  'daemon/control/purge-version-copies',
   'cluster/state/rules/groups/computers',
   'cluster/state/rules/groups/history',
   'cluster/state/rules/groups/purge',

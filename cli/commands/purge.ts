@@ -115,11 +115,14 @@ Content that another path still uses stays, and is named. So do copies outside t
 
   async #purgeVersions(request: ControlParams<'preview_purge_versions'>, setting: Setting, isConfirmed: boolean) {
     const amountIn = ({ versions }: VersionPurgeResult): string =>
-      `${plural(versions, 'earlier version')} of ${escapeForTerminal(request.path)}`;
+      `${versions === 0 ? 'none of the listed versions' : plural(versions, 'earlier version')} of ${escapeForTerminal(request.path)}`;
     const preview = isConfirmed ? null : await this.rpc('preview_purge_versions', request, { unbounded: true });
     const shown = preview ? effectsOnVersions(preview, setting) : [];
     if (preview) {
-      const effect = `This deletes ${amountIn(preview)} from every computer, and cannot be undone.`;
+      const effect =
+        preview.versions === 0
+          ? `This deletes ${amountIn(preview)}. It deletes only older ones that a version archive may still have.`
+          : `This deletes ${amountIn(preview)} from every computer, and cannot be undone.`;
       await this.confirm([effect, ...shown], 'Purge them?');
     }
 

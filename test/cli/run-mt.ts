@@ -128,8 +128,10 @@ async function runHere(words: readonly string[], { socket, env, cwd }: MtOptions
   const written = { stdout: '', stderr: '' };
   const writes = (['stdout', 'stderr'] as const).map((name) => {
     const { write } = process[name];
-    process[name].write = (text: string | Uint8Array) => {
+    process[name].write = (text: string | Uint8Array, ...rest: unknown[]) => {
       written[name] += text;
+      const onWritten = rest.at(-1);
+      if (typeof onWritten === 'function') process.nextTick(onWritten);
       return true;
     };
     return () => {
