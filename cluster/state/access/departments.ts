@@ -8,9 +8,9 @@ import { MtError } from '../../../codec/errors.ts';
 import { type Followed, MEMBERSHIPS_AT_ONCE_MAX, PEOPLE_LISTED_MAX } from '../../../codec/tracker/following-api.ts';
 import { requirementText } from '../../../codec/tracker/sign-on-api.ts';
 import { departmentOf, type Following, type InheritedRole } from '../model/following.ts';
-import type { Group, Invitation, Member, User } from '../model/records.ts';
+import type { Daemon, Group, Invitation, Member, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { isGroupManager } from './guards.ts';
+import { isGroupManager, isRetiredFrom } from './guards.ts';
 import { invitationsInto } from './open-invitations.ts';
 
 /** Returns those of a group's followings whose department has this person. A guest has no department. */
@@ -84,6 +84,19 @@ export function invitationsThrough(state: State, group: Group, role: InheritedRo
 /** Returns the invitations that admit to a group, by its name or through a department. */
 export function invitationsReaching(state: State, group: Group): Invitation[] {
   return [...new Set([...invitationsInto(state, group), ...invitationsThrough(state, group)])];
+}
+
+/**
+ * Returns the invitations that admit to a group, and that its manager may revoke: the group's own, and those to the
+ * departments that the manager manages too. A guest's invitation to a department admits to no other group.
+ */
+export function revocableInvitations(state: State, group: Group, manager: Daemon): Invitation[] {
+  const departments = state.followings
+    .of(group)
+    .flatMap(({ source }) => source ?? [])
+    .filter((source) => isGroupManager(source, manager.user) && !isRetiredFrom(source, manager));
+  const through = departments.flatMap((source) => invitationsInto(state, source));
+  return [...new Set([...invitationsInto(state, group), ...through.filter(({ isForGuest }) => !isForGuest)])];
 }
 
 /** Throws TOO_LARGE if these people's arrival in a group, or departure from it, changes too many memberships. */

@@ -10,7 +10,7 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import type { Params } from '../../../codec/wire/rpc-types.ts';
 import { archivedField } from '../access/archived.ts';
-import { followingFieldsOf, viaOf } from '../access/departments.ts';
+import { followingFieldsOf, revocableInvitations, viaOf } from '../access/departments.ts';
 import {
   isGroupManager,
   isRetiredFrom,
@@ -22,7 +22,7 @@ import {
   requireSession,
 } from '../access/guards.ts';
 import { guestField } from '../access/guest-rights.ts';
-import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
+import { invitationRowOf, isInvitationExhausted } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
@@ -174,9 +174,10 @@ export function listInvitations(
   nowMs = 0,
 ) {
   const limit = Math.min(requested, INVITATION_ROWS_MAX);
-  const { user } = requireSession(state, actor).daemon;
+  const { daemon } = requireSession(state, actor);
   const into = group_id === null ? null : requireGroupAsManager(state, actor, group_id);
-  const usable = (into === null ? [...user.invitations.values()] : invitationsInto(state, into)).filter(
+  const all = into === null ? [...daemon.user.invitations.values()] : revocableInvitations(state, into, daemon);
+  const usable = all.filter(
     (invitation) => !isInvitationExhausted(invitation, elapsedMs, nowMs) && (after === null || invitation.id > after),
   );
   const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);

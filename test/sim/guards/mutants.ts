@@ -66,6 +66,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [FOLLOWING, 'revokes the used invitation'],
   },
   {
+    name: "following: a new guest takes a project's last copy without the operator's code",
+    file: 'cluster/state/rules/cluster/console.ts',
+    find: 'on && planGuest(',
+    replace: 'false && planGuest(',
+    test: [FOLLOWING, 'needs a recent code'],
+  },
+  {
     name: 'following: a renamed value removes people',
     file: 'cluster/node/sign-on/departments.ts',
     find: '(await Promise.all(wave)).includes(true)',

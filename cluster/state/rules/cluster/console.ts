@@ -19,6 +19,7 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Session, User } from '../../model/records.ts';
+import { planGuest } from '../../queries/following-plans.ts';
 import { NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
 import { storeStatusOf } from '../../queries/store-queries.ts';
 import { olderComputersOf } from '../../tree/older-daemons.ts';
@@ -156,8 +157,11 @@ export const operatorRules = {
   operator_invite_guest: (tx, payload) => addInvitation(tx, requireInviter(tx, payload), payload, { isForGuest: true }),
 
   operator_guest(tx, { user_id, on }) {
-    requireOperatorSession(tx);
-    setGuest(tx, on ? requireNonOperator(tx.state, user_id) : requireStepUpTarget(tx, user_id), on);
+    const session = requireOperatorSession(tx);
+    const user = on ? requireNonOperator(tx.state, user_id) : requireStepUpTarget(tx, user_id);
+    // A guest leaves the groups that follow their departments, and takes their last copies along.
+    if (on && planGuest(tx.state, user, NO_VIEWER).unnamed !== undefined) requireRecentCode(tx.state, session);
+    setGuest(tx, user, on);
   },
 
   operator_store(tx, payload) {

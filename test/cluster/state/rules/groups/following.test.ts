@@ -6,7 +6,7 @@ import { listLastCopies } from '../../../../../cluster/state/queries/computer-qu
 import { planFollow, planGuest, planUnfollow } from '../../../../../cluster/state/queries/following-plans.ts';
 import { NO_VIEWER, planLeaving } from '../../../../../cluster/state/queries/offboarding.ts';
 import { listOwnGroups } from '../../../../../cluster/state/queries/people-queries.ts';
-import { listMembers } from '../../../../../cluster/state/queries/queries.ts';
+import { listInvitations, listMembers } from '../../../../../cluster/state/queries/queries.ts';
 import { DAY_MS } from '../../../../../codec/time.ts';
 import { FOLLOWED_MAX, FOLLOWERS_MAX } from '../../../../../codec/tracker/following-api.ts';
 import { lastCopiesCondition } from '../../../../../codec/tracker/last-copies.ts';
@@ -183,6 +183,30 @@ test('a removal or demotion in the project revokes the used invitation to the de
     safety.not.ok(world.join('zed', 'zed', invitationOf('code').invitation_id, 'code').reply.ok);
   }
   assert.equal(resultOf(firm().run('ann', 'remove_member', { ...PROJ, user_id: 'dan' })).manages, ['sales']);
+});
+
+test("a project's open invitations include those to a department that the caller manages", () => {
+  const world = firm();
+  ok(world.run('ann', 'make_admin', { ...PROJ, user_id: 'cat' }));
+  ok(invite(world, 'code'));
+  ok(world.run('ann', 'invite_guest', { ...SALES, ...invitationOf('guest'), uses: 5, life_ms: DAY_MS }));
+  const listedFor = (by: string) =>
+    listInvitations(world.state, world.actor(by), { ...PROJ, ...ALL }, 0).invitations.map((row) => row.invitation_id);
+  safety.equal(
+    { ann: listedFor('ann'), cat: listedFor('cat') },
+    { ann: [invitationOf('code').invitation_id], cat: [] },
+  );
+});
+
+test("an operator needs a recent code to make a guest of somebody with a project's last copy", () => {
+  const world = firm();
+  publish(world, 'bob', 'proj', 'draft');
+  world.passHours(1);
+  ok(world.run('ops', 'operator_guest', { user_id: 'cat', on: true }));
+  refused(world.run('ops', 'operator_guest', { user_id: 'bob', on: true }), 'SECOND_FACTOR_NEEDED');
+  safety.is(peopleOf(world), 'ann bob dan');
+  ok(asOperator(world, 'operator_guest', { user_id: 'bob', on: true }));
+  assert.is(peopleOf(world), 'ann dan');
 });
 
 test('the replies and the audit trail name the department, and a guest sees nothing of following', () => {
