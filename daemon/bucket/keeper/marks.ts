@@ -9,12 +9,16 @@ import { REQUESTS_AT_ONCE } from '../objects/requests.ts';
 import { isUnusable } from '../objects/storage.ts';
 import type { DirectoryContext } from './ports.ts';
 
-/** Records that the bucket has acknowledged or shown all of a content. */
+/**
+ * Records that the bucket has acknowledged or shown all of a content.
+ * @param listing the last listing that need not show the content. The next one must, because an object may be lost
+ * before then, and a former owner's late head may replace this one and name another family.
+ */
 export function markStored(
   context: DirectoryContext,
   content: StoredContent,
   { format, objectsSize, head }: Placement,
-  listing = context.group.progress.listingCount + 1,
+  listing = context.group.progress.listingCount,
 ): void {
   const { index, group, objects } = context;
   const { contents, families } = group;

@@ -5,7 +5,7 @@ import { brotliDecompressSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MINUTE_MS } from '../../../codec/time.ts';
-import { forget, statusOf } from '../../../daemon/bucket/keeper/operations.ts';
+import { check, forget, statusOf } from '../../../daemon/bucket/keeper/operations.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Fault, familyOf, isPart } from './provider.ts';
 import { type File, type Scenario, Simulation, type Step } from './simulation.ts';
@@ -227,6 +227,19 @@ test('after a takeover, a head that the trackers expect and no listing shows is 
     'toggleMember',
   ] as const;
   await story(...late, minutes(1), 'loseServer', 'take', minutes(22), 'skipMonth', minutes(1), expectWhole('ABCE'));
+});
+
+test("a lost server's late head protects its parts, although the new store has uploaded that version too", async () => {
+  const late = [save('ABCD'), hide(/^ABCE\.m/), fault(/^PUT ABCE\.h/, 'late'), [save('ABCE'), 300]] as const;
+  const taken = ['toggleMember', minutes(1), 'loseServer', 'take', minutes(1), 'toggleMember', minutes(22)] as const;
+  await story(...late, ...taken, ...FREED, 'skipMonth', minutes(1), expectWhole('ABCE'));
+});
+
+test('a check without --all finds a lost part of a version that was stored since the last listing', async () => {
+  const checkSample = ({ servers }: Simulation) =>
+    check(servers[0]!.process!.keeper, { isAll: false, signal: new AbortController().signal }, () => {});
+  const lost = [...FREED, (run: Simulation) => run.provider.lose(partsIn(run).at(-1)!), checkSample] as const;
+  await story(save('ABCD'), save('ABCE'), ...lost, (run) => safety.is(statusIn(run).damaged, 1));
 });
 
 test('a head that a listing has found is not claimed without its parts', async () => {

@@ -1015,6 +1015,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [PARTS, 'requested by name'],
   },
   {
+    name: 'shared parts: a new upload skips the next listing',
+    file: 'daemon/bucket/keeper/marks.ts',
+    find: 'listing = context.group.progress.listingCount,',
+    replace: 'listing = context.group.progress.listingCount + 1,',
+    test: [PARTS, 'late head protects its parts'],
+  },
+  {
     name: 'shared parts: a found head needs no proof',
     file: 'daemon/bucket/keeper/probe.ts',
     find: '      await objects.headed.confirmParts(head, signal);\n',
