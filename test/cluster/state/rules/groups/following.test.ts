@@ -185,6 +185,15 @@ test('a removal or demotion in the project revokes the used invitation to the de
   assert.equal(resultOf(firm().run('ann', 'remove_member', { ...PROJ, user_id: 'dan' })).manages, ['sales']);
 });
 
+test('a reader of the project cannot undo that role by leaving the department and using an earlier invitation', () => {
+  const world = firm();
+  ok(invite(world, 'code'));
+  ok(world.run('ann', 'change_role', { ...PROJ, user_id: 'bob', role: 'reader' }));
+  ok(world.run('bob', 'leave_group', SALES));
+  refused(world.run('bob', 'accept_invitation', invitationOf('code')), 'INVALID_INVITATION');
+  safety.is(peopleOf(world), 'ann cat dan');
+});
+
 test("a project's open invitations include those to a department that the caller manages", () => {
   const world = firm();
   ok(world.run('ann', 'make_admin', { ...PROJ, user_id: 'cat' }));
