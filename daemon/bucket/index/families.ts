@@ -81,9 +81,12 @@ export class Families {
     );
   }
 
-  /** Forgets the unfinished uploads after a restore, because another run of the store may have finished them. */
+  /**
+   * Forgets the unfinished uploads and the deleted heads after a restore, because another run of the store may have
+   * written those heads since.
+   */
   static forgetUploads(sql: Sql): void {
-    sql('UPDATE members SET salt = NULL, needsHead = 1 WHERE salt IS NOT NULL').run();
+    sql('UPDATE members SET salt = NULL, needsHead = 1 WHERE salt IS NOT NULL OR needsHead = 0').run();
   }
 
   get(name: string): Family | undefined {

@@ -127,6 +127,13 @@ test('an upload that a disk image has as unfinished needs its head', async () =>
   await story(...unfinished, ...reverted, minutes(25), 'skipMonth', minutes(1), expectWhole('ABCE'));
 });
 
+test('a version whose head a disk image has as deleted needs its head', async () => {
+  const halfSwept = [save('ABCD'), save('ABCE'), always(/^DELETE part/, 'refused'), 'skipMonth'] as const;
+  const republished = ['toggleMember', save('ABCD'), recover, 'backUp', 'toggleMember', minutes(1)] as const;
+  const reverted = ['toggleMember', always(/^GET ABCD\.h/, 'missing'), 'revertDisk', minutes(5), 'take'] as const;
+  await story(...halfSwept, ...republished, ...reverted, minutes(25), 'skipMonth', minutes(1), expectWhole('ABCD'));
+});
+
 test('a sweep deletes the head, then the parts, also one that the listing omits, and last the marker', async () => {
   const { timeline } = await story(save('ABCD'), hide(/^part 0/), 'purge', expectEmpty);
   const deleted = timeline.flatMap((line) => /DELETE (ABCD\..|part)/.exec(line)?.[1] ?? []);

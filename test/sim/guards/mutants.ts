@@ -931,6 +931,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [PARTS, 'has as unfinished'],
   },
   {
+    name: "shared parts: a disk image's deleted head is not needed",
+    file: 'daemon/bucket/index/families.ts',
+    find: ' OR needsHead = 0',
+    replace: '',
+    test: [PARTS, 'has as deleted'],
+  },
+  {
     name: 'shared parts: a sweep leaves the parts that its listing omits',
     file: 'daemon/bucket/keeper/sweeps.ts',
     find: ', ...(await this.#partsNamedBy(departing))',
