@@ -22,7 +22,7 @@ export class AwayRetries {
     const retries = new Map<string, Retry>();
     let nextMs = NEVER;
     for (const context of groups) {
-      const { group, ports } = context;
+      const { group, owner, ports } = context;
       for (const page of group.contents.pages('away')) {
         const nowMs = ports.clock.monotonicMs();
         const due: Content[] = [];
@@ -30,7 +30,8 @@ export class AwayRetries {
           const key = `${group.directory} ${content.hash}`;
           let retry = this.#retries.get(key) ?? { pauseMs: PAUSE.minMs, dueAtMs: nowMs + PAUSE.minMs };
           if (retry.dueAtMs <= nowMs) {
-            due.push(content);
+            // A content that another store is deleting would not count again, even if it were whole.
+            if (!owner.mayBeDeletedByOther(content)) due.push(content);
             const pauseMs = Math.min(PAUSE.maxMs, retry.pauseMs * PAUSE.factor);
             retry = { pauseMs, dueAtMs: nowMs + pauseMs };
           }
