@@ -23,7 +23,9 @@ const digestOf = (bytes: string | Buffer): string => hash('sha256', bytes);
 const tableOf = (rowCount: number): string =>
   Array.from({ length: rowCount }, (_, row) => `${row},sample,${digestOf(`${row % 5_000}`)}\n`).join('');
 
-/** The versions of each file. Release 0.12.0 stores the first. The table has 10 MB, which is two objects of format 1. */
+/**
+ * The versions of each file. Release 0.12.0 stores the first. The table has 10 MB, which is two objects of format 1.
+ */
 const VERSIONS = {
   'table.csv': [128_000, 129_000, 130_000, 131_000].map(tableOf),
   'plan.txt': ['first', 'second', 'third', 'fourth'],
