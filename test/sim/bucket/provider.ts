@@ -117,7 +117,7 @@ export class Provider {
     const { oracles, prng, scenario } = sim;
     const happens = (rate = 0): boolean => rate > 0 && sim.hasFaults && prng.chance(rate);
     const request = <T>(what: string, effect: (isLate: boolean) => T, fault = this.#faultOf(what)): Promise<T> => {
-      if (!this.#isRetryOfLoss(what)) this.requestCount++;
+      if (!this.#isRetryOfLoss(what, process)) this.requestCount++;
       const fail = (isUnanswered: boolean) => new BucketError('unavailable', 'No response', { isUnanswered });
       return process.request(what, effect, fail, fault === 'missing' || fault === 'repeated' ? null : fault);
     };
@@ -162,7 +162,9 @@ export class Provider {
           if (isDenied || !this.objects.has(key)) throw new BucketError('missing', 'No such key');
           return this.objects.get(key)!.subarray(start, end);
         };
-        return request(what, effect, fault);
+        const response = request(what, effect, fault);
+        response.catch(() => this.#onFailedGet(key));
+        return response;
       },
       delete: (key) => {
         const what = `DELETE ${this.describe(key)}`;
@@ -202,6 +204,15 @@ export class Provider {
     };
   }
 
+  /** Once a family has lost a part, a version whose head cannot be read may use that part, and may be released. */
+  #onFailedGet(key: string): void {
+    const file = key.endsWith('.h') ? this.#fileAt(key) : undefined;
+    if (!file) return;
+    const families = new Set(this.partsOf(file).map(familyOf));
+    const parts = [...this.#sim.oracles.harmed].flatMap((harmed) => this.partsOf(harmed));
+    if (parts.some((part) => families.has(familyOf(part)) && !this.objects.has(part))) this.#sim.oracles.onDenied(file);
+  }
+
   #faultOf(request: string): Fault | null {
     const isDelayed = this.delaysDeletions && request.startsWith('DELETE');
     this.delaysDeletions &&= !isDelayed || this.#sim.servers.length > 1;
@@ -210,11 +221,12 @@ export class Provider {
     return this.#sim.hasFaults ? this.fault(request) : null;
   }
 
-  /** A content that the provider has lost is tried again, with a backoff. */
-  #isRetryOfLoss(request: string): boolean {
+  /** A content that the provider has lost is tried again, with a backoff. A second server then finds it repaired. */
+  #isRetryOfLoss(request: string, { server }: Process): boolean {
     const harmed = [...this.#sim.oracles.harmed];
+    const isSecond = server !== this.#sim.servers[0];
     if (/^(GET part|LIST family)/.test(request))
-      return harmed.some((file) => this.hasHead(file) && !this.isWhole(file));
+      return harmed.some((file) => this.hasHead(file) && (isSecond || !this.isWhole(file)));
     return harmed.some(({ name }) => request.startsWith(`GET ${name}.`));
   }
 
