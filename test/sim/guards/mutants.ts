@@ -102,13 +102,6 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: 'lookup',
     test: ['daemon/gateway/dav/moving-in', 'while its body is on the way'],
   },
-  {
-    name: 'moving in: a folder publishes before it reads a skipped revision',
-    file: 'daemon/folder/engine/round/loop.ts',
-    find: 'this.#pacer.deliverSkipped()',
-    replace: 'false',
-    test: ['sim/folder/long-streams', 'does not overtake an ignore rule'],
-  },
   // Questions that nobody can answer.
   {
     name: 'questions: a command warns and goes on',

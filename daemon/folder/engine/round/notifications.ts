@@ -1,20 +1,12 @@
 // Paces a folder during a stream of new revisions. It reads the feed once a second, because a round for 50 files costs
 // little more than a round for one. It reports once for a number of revisions, because a report is a log entry, and a
-// period would make a slow server log more of them. During a long stream, as when somebody moves in, it skips up to
-// three of four periods. It only delays.
+// period would make a slow server log more of them. It only delays.
 
 import type { Clock } from '../../ports/clock.ts';
 
 /** This many revisions are a stream: within one period, or in a row while the folder is busy. */
 const STREAM_REVISIONS = 6;
-/** A stream goes on while each period has this many, so that an uneven one does not begin anew again and again. */
-const STREAM_REVISIONS_MIN = 3;
 const PERIOD_MS = 1_000;
-/** For each this many periods that a stream has lasted, one more period in a row may be skipped. */
-const PERIODS_PER_SKIP = 4;
-const SKIPPED_PERIODS_MAX = 3;
-/** A period is not skipped if it ends with a pause of this length, since the stream has then probably ended. */
-const PAUSE_MS = 500;
 /** During a stream, one report covers this many revisions, or this many contents. */
 export const REPORTED_AT_ONCE = 32;
 
@@ -26,11 +18,6 @@ export class NotificationPacer {
   #count = 0;
   #countedSinceMs = 0;
   #isStream = false;
-  /** The periods that the stream has lasted. */
-  #periodCount = 0;
-  /** The periods that were skipped since the last delivery. */
-  #skippedCount = 0;
-  #revisedAtMs = 0;
   /** The revisions since the last report. */
   #unreportedCount = 0;
   /** When the stream will have been silent for a period. One that only slows down still defers the reports. */
@@ -58,20 +45,12 @@ export class NotificationPacer {
     const isNew = revision !== this.#revision;
     this.#revision = revision;
     if (isNew) {
-      this.#revisedAtMs = nowMs;
       this.#count++;
       this.#unreportedCount++;
     }
 
     if (!this.#isStream) this.#release();
     if (isNew && (this.#isStream || nowMs < this.#silentAtMs)) this.#silentAtMs = nowMs + PERIOD_MS;
-  }
-
-  /** Delivers the last revision now if a period was skipped. @returns whether it was. */
-  deliverSkipped(): boolean {
-    if (this.#skippedCount === 0) return false;
-    this.#deliverLast();
-    return true;
   }
 
   onReported(): void {
@@ -86,22 +65,12 @@ export class NotificationPacer {
 
   #deliverLast(): void {
     this.#deliveredRevision = this.#revision;
-    this.#skippedCount = 0;
     this.#deliver(this.#revision);
   }
 
-  get #maySkipPeriod(): boolean {
-    const skippedMax = Math.min(Math.floor(this.#periodCount / PERIODS_PER_SKIP), SKIPPED_PERIODS_MAX);
-    return this.#skippedCount < skippedMax && this.#clock.monotonicMs() - this.#revisedAtMs < PAUSE_MS;
-  }
-
   #release(): void {
-    const isStream = this.#count >= (this.#isStream ? STREAM_REVISIONS_MIN : STREAM_REVISIONS);
-    this.#periodCount = isStream && this.#isStream ? this.#periodCount + 1 : 0;
-    if (this.#maySkipPeriod) this.#skippedCount++;
-    else this.#deliverLast();
-
-    this.#isStream = isStream;
+    this.#deliverLast();
+    this.#isStream = this.#count >= STREAM_REVISIONS;
     if (!this.#isStream) return;
     this.#restartCount();
     this.#clock.at(this.#countedSinceMs + PERIOD_MS, () => this.#release());

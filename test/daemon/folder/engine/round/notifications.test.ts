@@ -19,9 +19,6 @@ function paced() {
       }
       return delivered.splice(0);
     },
-    pass(ms: number): void {
-      nowMs += ms;
-    },
     endPeriod(): number[] {
       for (const run of timers.splice(0)) run();
       return delivered.splice(0);
@@ -42,25 +39,6 @@ test('a stream is delivered once in each period, until it slows down', () => {
   assert.equal([add(50, true), endPeriod()], [[1, 2, 3, 4, 5, 6], [50]]);
   assert.equal([add(2, false), endPeriod()], [[], [52]]);
   assert.equal([add(1, false), endPeriod()], [[53], []]);
-});
-
-test('a long stream is delivered less and less often, down to once in four periods', () => {
-  const { add, endPeriod } = paced();
-  add(6, true);
-  const periods = Array.from({ length: 24 }, () => [...add(4, true, 250), ...endPeriod()].length);
-  assert.is(periods.join(''), '111010100100010001000100');
-});
-
-test('a long stream that has paused is delivered at the end of the period', () => {
-  const { add, endPeriod, pass } = paced();
-  add(6, true);
-  for (let left = 14; left > 0; left--) {
-    add(4, true, 250);
-    endPeriod();
-  }
-  add(4, true, 100);
-  pass(600);
-  assert.equal(endPeriod(), [66]);
 });
 
 test.run();
