@@ -88,7 +88,8 @@ export class DestinationTable extends Table {
 
   /** Checks some records that are due, and drops those whose paths have been gone for long. */
   async sweep(nowMs: number): Promise<void> {
-    const due = this.sql<string>('SELECT DISTINCT path FROM destinations WHERE checked_at < ? LIMIT ?');
+    // With DISTINCT, SQLite ignores the index on checked_at, and each download would read every record.
+    const due = this.sql<string>('SELECT path FROM destinations WHERE checked_at < ? LIMIT ?');
     const dueBeforeMs = nowMs - CHECK_INTERVAL_MS;
     for (const path of due.pluck().all(dueBeforeMs, CHECKS_MAX)) {
       const isThere = await exists(path);
