@@ -171,7 +171,7 @@ export class FileSystem {
 
   /** @returns how many bytes were written. */
   write(handle: number, offset: number, bytes: Uint8Array): number {
-    return fs.writeSync(this.#opened(handle).source as number, bytes, 0, bytes.length, offset);
+    return this.#saves.write(this.#opened(handle), offset, bytes);
   }
 
   async flush(handle: number, isDataOnly: boolean): Promise<void> {
@@ -252,6 +252,7 @@ export class FileSystem {
     this.#listings.delete(handle);
     if (!opened) return;
     opened.node.handles!.delete(opened);
+    this.#savesIfAny?.onClosed(opened.node);
     if (typeof opened.source === 'number') fs.closeSync(opened.source);
     else opened.source.close();
   }

@@ -44,6 +44,8 @@ export interface Node {
   /** The nodes that the names of a directory have last led to. */
   children?: Map<string, Node>;
   handles?: Set<FileHandle>;
+  /** A program has emptied the file, and still has it open to write its new content. */
+  isBeingReplaced?: boolean;
   /** The ctime of the file on the disk, when the kernel's pages of it were last known to be right. */
   cachedAtMs?: number;
 }

@@ -1,11 +1,12 @@
 // The calls that change the drive. The daemon allows each one, and it is then made on the hidden folder's disk. So a
 // write that has returned is in the folder's file, and only the folder's engine publishes it.
 import * as fs from 'node:fs';
+import { extname } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { CallError } from './call-error.ts';
 import { type HiddenFolders, isPrivateName, type Place, placeOf } from './hidden-folders.ts';
-import { identityOf, isAttached, type Node, type Nodes, type Owner } from './nodes.ts';
+import { type FileHandle, identityOf, isAttached, type Node, type Nodes, type Owner } from './nodes.ts';
 import type { NewAttributes } from './protocol.ts';
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR, O_SYNC, O_TRUNC } = fs.constants;
@@ -40,6 +41,7 @@ export class Saves {
     const isEmptied = (flags & O_TRUNC) !== 0;
     const place = requirePlace(node);
     const created = await this.#makePresent(node, isEmptied ? 'truncate' : 'write', flags);
+    if (isEmptied) node.isBeingReplaced = true;
     if (created !== null) return created;
 
     if (!isEmptied && this.#isDatabase(node)) throw this.#databaseRefusal(place);
@@ -51,6 +53,48 @@ export class Saves {
       fs.closeSync(fd);
       throw error;
     }
+  }
+
+  /** @returns how many bytes were written. */
+  write({ node, source }: FileHandle, offset: number, bytes: Uint8Array): number {
+    try {
+      return fs.writeSync(source as number, bytes, 0, bytes.length, offset);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (node.isBeingReplaced && (code === 'ENOSPC' || code === 'EDQUOT')) this.#setAside(node);
+      throw error;
+    }
+  }
+
+  onClosed(node: Node): void {
+    if (writerOf(node) === undefined) node.isBeingReplaced = false;
+  }
+
+  /**
+   * Renames an overwrite that has filled the disk, so that its first part does not replace a good version. The daemon
+   * is not told. To the folder the file has then disappeared, which makes the group's version absent again.
+   */
+  #setAside(node: Node): void {
+    const place = placeOf(node);
+    const stats = this.#folders.stat(place);
+    if (!place || !stats || identityOf(stats) !== node.diskId) return;
+    const parent = node.parent!;
+    const name = incompleteNameOf(node.name, stats);
+    const diskPath = this.#folders.diskPathOf(place)!;
+    try {
+      fs.renameSync(diskPath, this.#folders.diskPathOf(requirePlace(parent, name))!);
+      this.#nodes.onRenamed(parent, node.name, parent, name);
+    } catch {
+      // The disk has no room even for a name, or the name is too long. The program's save has failed in any case.
+      fs.unlinkSync(diskPath);
+      this.#nodes.onRemoved(parent, node.name);
+    }
+    node.isBeingReplaced = false;
+    this.changeCount++;
+
+    const message = `${place.path} was not replaced, because the disk became full during the save`;
+    const advice = `Make room, and save again. What was written is beside it as ${name}, which you may delete.`;
+    this.#folders.refuse(place.groupId, 'ENOSPC', new MtError('DISK_FULL', message, advice));
   }
 
   /** Creates a file. @returns the descriptor. */
@@ -114,6 +158,7 @@ export class Saves {
 
     // A program that has the file open for writing has been allowed to change it.
     const writer = writerOf(node);
+    if (writer !== undefined && size === 0) node.isBeingReplaced = true;
     if (writer !== undefined) return setOnDescriptor(writer, attributes);
     const created = await this.#makePresent(node, size === 0 ? 'truncate' : 'write', O_RDWR);
     if (created !== null) fs.closeSync(created);
@@ -199,6 +244,11 @@ export function openFile(folders: HiddenFolders, node: Node, flags: number): num
 /** Reports whether the flags of `open` allow or make a change. */
 export function isWriting(flags: number): boolean {
   return (flags & O_ACCMODE) !== O_RDONLY || (flags & O_TRUNC) !== 0;
+}
+
+/** Returns a name that no folder publishes, since the file may be a private one. The inode makes it unique. */
+function incompleteNameOf(fileName: string, { ino }: fs.Stats): string {
+  return `.mt-tmp-incomplete-${ino}${extname(fileName)}`;
 }
 
 function createFile(diskPath: string, mode: number, flags: number): number {

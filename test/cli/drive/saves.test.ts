@@ -1,6 +1,7 @@
 // Saving in the drive, against a real tracker and daemons, without a kernel. Ann has a folder, and Bob the drive.
 import '../../harness/cheap-scrypt.cjs';
 import * as fs from 'node:fs';
+import { createRequire, syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import { suite } from 'uvu';
@@ -128,6 +129,44 @@ check('an absent file is not overwritten if the disk has no room for its size', 
   safety.is(await failureOf(drive.write(at('export'), 'the fir')), 'ENOSPC');
   space.mock.restore();
   safety.equal(await settled(), { export: 'the good version' });
+});
+
+/** Overwrites a file, on a disk that becomes full after the first write. */
+async function exportOntoFullDisk(path: string): Promise<void> {
+  const { id } = await drive.stat(at(path));
+  const { handle } = await drive.files.open(id, 1, fs.constants.O_WRONLY | fs.constants.O_TRUNC);
+  drive.files.write(handle, 0, Buffer.from('cut'));
+  const write = mock.method(createRequire(import.meta.url)('node:fs'), 'writeSync', () => {
+    throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+  });
+  syncBuiltinESMExports();
+  try {
+    assert.throws(() => drive.files.write(handle, 3, Buffer.from('the rest')), /no space/);
+  } finally {
+    write.mock.restore();
+    syncBuiltinESMExports();
+  }
+  drive.files.release(handle);
+}
+
+check('an overwrite that fills the disk replaces no version, of an absent file or of a present one', async () => {
+  await start({ 'absent.avi': 'good', 'present.avi': 'good' });
+  await drive.append(at('present.avi'), ' too');
+  await settled();
+  for (const path of ['absent.avi', 'present.avi']) await exportOntoFullDisk(path);
+  safety.equal(await settled(), { 'absent.avi': 'good', 'present.avi': 'good too' });
+  const setAside = fs.readdirSync(bob.path()).filter((name) => name.includes('incomplete'));
+  safety.equal(await Promise.all(setAside.map(text)), ['cut', 'cut']);
+  assert.equal([await text('absent.avi'), await text('present.avi')], ['good', 'good too']);
+});
+
+check('a private file whose overwrite fills the disk stays private', async () => {
+  await start({ plan: 'one' });
+  await bob.call('ignore', { group_id, add: ['keys.txt'], remove: [], local: true, yes: true });
+  await drive.write(at('keys.txt'), 'secret');
+  await settled();
+  await exportOntoFullDisk('keys.txt');
+  safety.equal(await settled(), { plan: 'one' });
 });
 
 check(

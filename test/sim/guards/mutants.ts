@@ -766,6 +766,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: 'false',
     test: ['cli/drive/saves', 'no room for its size'],
   },
+  {
+    name: 'the drive publishes an overwrite that has filled the disk',
+    file: 'cli/drive/saves.ts',
+    find: "if (node.isBeingReplaced && (code === 'ENOSPC'",
+    replace: "if (false && (code === 'ENOSPC'",
+    test: ['cli/drive/saves', 'fills the disk replaces no version'],
+  },
   // The store in a bucket.
   {
     name: 'keeper: a content is claimed before the bucket has acknowledged it',
