@@ -34,6 +34,7 @@ test(
       held: null,
       sending: null,
       receiving: null,
+      archive_size: 'one'.length,
     };
     assert.equal(await b.member.ok('sync'), {
       synced: [{ group_id: 'lab', path: b.root, state: 'complete', status: 'up_to_date', troubles: [], ...counts }],
