@@ -70,7 +70,7 @@ test(
     const path = bob.path('Team');
     assert.equal(await bob.ok('sync', 'lab', 'Team'), { group_id: 'lab', path, new_sync: false });
     await bob.ok('wait', 'lab');
-    const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0 };
+    const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0, archive_size: 3 };
     assert.equal(await bob.ok('sync'), {
       synced: [
         {
