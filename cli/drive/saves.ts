@@ -72,7 +72,7 @@ export class Saves {
 
   /**
    * Renames an overwrite that has filled the disk, so that its first part does not replace a good version. The daemon
-   * is not told. To the folder the file has then disappeared, which makes the group's version absent again.
+   * is not notified. Its folder then finds the file gone, which makes the group's version absent again.
    */
   #setAside(node: Node): void {
     const place = placeOf(node);
