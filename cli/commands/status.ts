@@ -92,7 +92,7 @@ It also works when no tracker answers. On a server, it shows the server's warnin
       return status?.warnings ?? null;
     } catch (error) {
       if (!isMtError(error)) throw error;
-      return [{ code: 'NOT_RUNNING', message: error.message }];
+      return [{ code: 'HEALTH_UNKNOWN', message: error.message }];
     }
   }
 }
