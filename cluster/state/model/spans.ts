@@ -65,10 +65,12 @@ export class Spans {
     return this.table.select('place', 'dir = ? AND name = ? ORDER BY revision', dir.id, storedName(leaf));
   }
 
-  /** Reports whether the history has anything that was once in the directory at this place. */
-  hasBelow({ dir, leaf }: Place): boolean {
+  /** Reports whether the author has changed anything in the directory at this place since a time in Unix ms. */
+  wasChangedBelow({ dir, leaf }: Place, author: string, since: number): boolean {
     const directory = this.#state.directories.child(dir, leaf);
-    return directory !== undefined && this.table.first('place', 'dir = ? LIMIT 1', directory.id) !== undefined;
+    if (directory === undefined) return false;
+    const condition = 'dir = ? AND end_author = ? AND end_at >= ? LIMIT 1';
+    return this.table.first('place', condition, directory.id, author, since) !== undefined;
   }
 
   countAt({ dir, leaf }: Place): number {

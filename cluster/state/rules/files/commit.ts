@@ -4,6 +4,7 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
+import { MINUTE_MS } from '../../../../codec/time.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { isProtectedFrom } from '../../access/access.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
@@ -46,6 +47,9 @@ import { hasLinksOrAppPasswords, noteMerged, noteReplaced } from './replacements
 
 type Commit = Payloads['commit'];
 type StepOf<Op> = Extract<LoggedStep, { op: Op }>;
+
+/** A directory that is removed within this time of its contents counts as part of the same deletion. */
+const SAME_DELETION_MS_MAX = MINUTE_MS;
 
 export const commitRules = {
   commit(tx, commit) {
@@ -192,11 +196,16 @@ export function applyStep(
   }
 }
 
-/** Removes an entry. A directory that nothing else would bring back gets an event, so that Undo restores it. */
+/**
+ * Removes an entry. A directory gets an event, so that Undo can restore it. It needs none if it goes together with its
+ * contents, because undoing their deletion brings it back.
+ */
 function removeInFolder(tx: Transaction, entry: Entry, user: User): void {
   const { state } = tx;
   const hasRow =
-    entry.kind === 'directory' && state.version >= RULES_SINCE.contentlessEvents && !state.spans.hasBelow(entry);
+    entry.kind === 'directory' &&
+    state.version >= RULES_SINCE.contentlessEvents &&
+    !state.spans.wasChangedBelow(entry, state.stamp.by, state.now - SAME_DELETION_MS_MAX);
   dropEntry(tx, entry, user);
   if (hasRow)
     tx.emit({ type: 'directory_removed', ...wholeEntryFields(entry.group, entry.name, { user, entryCount: 1 }) });

@@ -104,6 +104,20 @@ test('a symlink or empty directory that a folder deletes has a row in the histor
   assert.equal(rowsUnder(RULES_SINCE.contentlessEvents - 1), []);
 });
 
+test('Undo restores a directory that was emptied earlier, without the files that it once had', async () => {
+  const { world, ann } = setUp();
+  ann.commit([ann.mkdir('top/pub')]);
+  ann.commit([ann.remove('top/pub/a')]);
+  world.passHours(1);
+  ann.commit([ann.remove('top/pub')]);
+
+  const query = { ...G, before: null, after: null, user_id: null, directory: '' };
+  const { key, at } = listActivity(world.state, world.actor('ann'), query).rows[0]!;
+  await undo(trackersOf(world, 'ann'), planUndo(world.state, world.actor('ann'), { ...G, key, at }));
+  assert.is(ann.at('top/pub')?.kind, 'directory');
+  assert.not.ok(ann.at('top/pub/a'));
+});
+
 test('of several files that had a name, a restored version gets the id of its own', () => {
   const { ann, idsOf, remove, restoreFile } = setUp();
   ann.commit([ann.put('first', 'one')]);
