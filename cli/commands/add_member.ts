@@ -15,11 +15,15 @@ import { GUEST_ACCESS_TEXT } from '../render/guests.ts';
 export default class AddMember extends BaseCommand<'add_member'> {
   static override description = `Adds people who have an account to a group. The owner and admins can do this.
 
-Each is a member at once, and sees who added them. If one name is refused, nobody is added. Somebody without an account needs an invitation: mt invite.
+Each person becomes a member at once, and sees who added them. If one name is refused, nobody is added. Somebody without an account needs an invitation: mt invite.
 
---from copies a group's people once. With --follow, this group follows that one from now on. That needs this group's owner, who must also own or administer the other. It asks first. Without a terminal, it needs --yes. See: mt help people/a-project-follows-a-department
+--from sales adds the people who are in the group sales now. Later changes to sales have no effect.
 
-If anybody can create an account on the server, only its operator adds people who have not asked: mt trackerd groups add_member.`;
+--from sales --follow makes this group follow sales. Whoever joins sales later joins this group too, and whoever leaves sales is removed from this group. Only this group's owner can start that, and they must also be the owner or an admin of sales. The command asks first. Without a terminal, it needs --yes. For an example, see: mt help people/a-project-follows-a-department
+
+--stay makes one person a direct member, who stays in this group after leaving sales.
+
+On a server where anybody can create an account, you cannot add somebody who has not asked to join. The server's operator can, with mt trackerd groups add_member.`;
   static override examples = [
     'mt add_member lab bob cat',
     'mt add_member lab dan --role reader',

@@ -16,7 +16,9 @@ const RETRY_MS = 1_000;
 export default class Changes extends BaseCommand<'changes'> {
   static override description = `Lists the paths that have changed since a cursor, for programs.
 
-Each row is a path's present state, so several edits may be one row. Without a cursor, or with one that the trackers can no longer continue from, the answer is a reset: it lists the whole group. A listed file may not be on this computer yet; mt wait waits for it.`;
+Each row is a path's present state, so several edits may be one row. A listed file may not be on this computer yet; mt wait waits for it.
+
+Without a cursor, the answer is a reset, which lists the whole group. You also get a reset if the trackers can no longer continue from your cursor.`;
   static override examples = [
     'mt changes lab --json',
     { description: 'Keep printing changes, until Ctrl-C:', command: 'mt changes lab --follow' },

@@ -6,9 +6,11 @@ import { freedText } from '../render/freed.ts';
 export default class Free extends SelectionCommand<'free'> {
   static override description = `Frees the space of files or directories on this computer. They stay in the group.
 
-It takes them from the folder's selection, and leaves the rest of it alone. A file leaves only after another computer that syncs or keeps the group has confirmed its copy. The answer names each file that stays, with the reason: it is the last copy, a snapshot needs it, it is unpublished, in use or ignored. Such a file leaves by itself once the reason is gone. The answer also says when only one copy remains.
+The command removes these paths from the folder's selection. The other paths go on syncing. mt pin brings the files back.
 
-mt pin brings them back.`;
+A file leaves this disk only after another computer that syncs or keeps the group has confirmed its copy. The command warns if only one copy then remains.
+
+A file stays on this disk if it is the last copy, is needed by a snapshot, or is unpublished, in use or ignored. The command names each such file, with the reason. The file leaves by itself once that reason is gone.`;
   static override examples = ['mt free lab video', 'mt free lab data/2024 data/2025'];
 
   override async run(): Promise<void> {

@@ -98,7 +98,7 @@ With --since and no group, the command shows the history of all your groups.`;
         `Some fetches of large batches were counted without their names. They show in: mt history ${group_id} --fetches`,
       );
     if (flags.fetches)
-      this.note('Downloads through a link, or of the whole group as one archive, are only in the audit trail.');
+      this.note('Downloads through a link, or of the whole group as one ZIP file, are only in the audit trail.');
     if (isCsv)
       return void process.stdout.write(historyCsv(shownOf(first, flags).map((event) => ({ group_id, ...event }))));
     if (!flags.follow)

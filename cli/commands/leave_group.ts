@@ -9,9 +9,9 @@ export default class LeaveGroup extends LeavingCommand<'leave_group'> {
   static override description =
     `Leaves a group, or withdraws your request to join it. Your shares in this group end. You also leave the groups that follow it, unless you are a direct member there.
 
-If you own the group, the member who joined first becomes its owner. A reader or a guest never does. If only they would remain, first add a colleague, or choose a reader with mt transfer_ownership. If you are the last member, the group ends, with its Trash and its history.
+If you own the group, the member who joined first becomes its owner. A reader or a guest never becomes the owner that way. If only readers and guests would remain, first add a colleague, or choose a reader with mt transfer_ownership. If you are the last member, the group ends, with its Trash and its history.
 
-If the group would end, or no other computer has some of your files, it says so and asks. Without a terminal, that needs --yes.`;
+The command asks first if the group would end, or if some files are only on your computers. Without a terminal, you then need --yes.`;
   static override examples = ['mt leave_group lab'];
   static override args = { group_id: explicitGroupArg };
   static override errors = [...MEMBER_CHANGE_ERRORS, 'NEEDS_ATTENTION'] as const;

@@ -7,7 +7,7 @@ import { formatTime } from '../render/units.ts';
 export default class LoginCode extends BaseCommand<'login_code'> {
   static override description = `Prints a code with which you log in on another computer, or in a browser.
 
-There you type mt join <code> or open its web address, and give your password. It replaces the code of an authenticator app. It works once, for one hour, and only for your account. It ends when you log out here or change your password.`;
+On the other computer, type mt join <code>, or open the code's web address in a browser. You then give your password, but need no authenticator app. The login code works once, for one hour, and only for your account. It ends when you log out here or change your password.`;
   static override examples = ['mt login_code', { description: 'For a phone:', command: 'mt login_code --qr' }];
   static override flags = {
     qr: Flags.boolean({ description: 'Also print a QR code of the web address, or else of the code' }),

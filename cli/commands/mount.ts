@@ -24,11 +24,15 @@ interface Line {
 export default class Mount extends BaseCommand<'mount'> {
   static override description = `Shows a group, or all your groups, as a drive, until you press Ctrl-C.
 
-Nothing is fetched until a program reads it, so a group may be larger than this disk. A group's snapshots are in its directory .mt-snapshots, which is not listed. On Linux it needs fuse3. Without a directory it only prints an address for any WebDAV client on this computer.
+A file is fetched only when a program reads it, so a group may be larger than this disk. On Linux, the drive needs the package fuse3. If you name no directory, nothing is mounted: the command prints an address for a WebDAV client on this computer.
 
-With --all --at-login it returns, and the drive stays mounted in the background, also after each login, until --off. Its default place is ~/Drive, or M: on Windows.
+Snapshots: A group's snapshots are in its directory .mt-snapshots. Listings do not show that directory, so type its name.
 
-On Linux, programs can save in the drive of all groups, in each group for which you have run mt sync GROUP --in-drive. Everything else is read-only, and so is a second such drive. While a program has a file open for writing, --off and the first Ctrl-C are refused.`;
+In the background: With --all --at-login, the command returns and the drive stays mounted. The drive is mounted again at each login, until you run mt mount --off. Its default place is ~/Drive, or M: on Windows.
+
+Saving: The drive is read-only by default. On Linux, mt sync GROUP --in-drive lets programs save that group's files. They can save only in a drive that was mounted with --all. If you mount a second drive with --all, the second one is read-only.
+
+While a program has a file open for writing, --off is refused. Ctrl-C then warns, and a second Ctrl-C unmounts the drive anyway.`;
   static override examples = [
     'mt mount lab ~/lab-drive',
     { description: 'Each of your groups as a directory:', command: 'mt mount --all ~/Drive' },

@@ -10,9 +10,11 @@ import { selectionFlags } from '../render/selection-offer.ts';
 export default class Pin extends SelectionCommand<'pin'> {
   static override description = `Keeps files or directories on this computer.
 
-It adds them to the folder's selection, leaves the rest of it alone, and waits until they are in their places in the folder. From then on they sync. If they do not fit on the disk, nothing changes. A group without a folder gets one in the top folder, with only these paths.
+The command adds these paths to the folder's selection, and waits until their files are in the folder. From then on they sync. If they do not fit on the disk, nothing changes.
 
---timeout bounds only the wait for a computer that has them. After a timeout or Ctrl-C they stay selected, and arrive when they can.`;
+If the group has no folder on this computer, the command starts one in the top folder (mt top_folder). That folder syncs only these paths.
+
+--timeout limits how long the command waits for a computer that has the files. It does not limit the transfer. After a timeout or Ctrl-C, the paths stay selected, and their files arrive later.`;
   static override examples = [
     'mt pin lab video/take1.mov',
     'mt pin lab data/2026 data/README.md',

@@ -28,15 +28,17 @@ interface Setting {
 
 export default class Purge extends BaseCommand<'purge'> {
   static override description =
-    `Makes a removed path, or a file's earlier versions, unrecoverable. Only the owner can do this.
+    `Deletes a removed file or directory for good, or only a file's earlier versions. Only the group's owner can do this.
 
-Its versions leave the listings, and every computer deletes them from its archive and cache, an offline one when it returns. First remove the path with mt remove_file, and any snapshot that contains it.
+A removed path: First remove the path with mt remove_file, and remove every snapshot that contains it. After the purge, nobody can list or restore its versions. Every computer deletes them from its version archive and its cache. A computer that is offline deletes them when it comes online again.
 
-With --earlier-versions the file stays. The server's store, a keeper or two computers must confirm that they have its current version. A version that a snapshot has stays too.
+Earlier versions: With --earlier-versions, the file and its current version stay. The purge is refused unless the server's store, a keeper or two computers confirm that they have the current version. An earlier version stays if a snapshot has it.
 
-Earlier versions of an item that contain the path go too. The exit number is 9 if such a version stays, or a snapshot's, or a directory that the server's store has left.
+Items: The path may have been inside a directory that was shared as one item. The purge then also deletes that item's earlier versions that contain the path. Such a version stays if it cannot be read, has the only copy of another file, or is in a snapshot. In the first two cases, --with-item purges it anyway.
 
-Content that another path still uses stays, and is named. So do copies outside the synced folders, ignored files, earlier off-site copies, and the disks of former members. The history keeps names and hashes. A secret that others have received is known to them: change it.`;
+The exit number is 9 if a snapshot or an item's version still has the content. It is also 9 while the server has an old copy of the group that no purge reaches, as after mt store GROUP off.
+
+What stays: If another path has the same content, that content stays, and the command names the path. A purge does not reach copies outside the synced folders, ignored files, earlier off-site copies, or the disks of former members. The history keeps names and hashes. If the file had a secret that others have received, change that secret.`;
   static override examples = [
     'mt purge lab config/keys.env',
     {
@@ -102,7 +104,7 @@ Content that another path still uses stays, and is named. So do copies outside t
     let shown: readonly string[] = [];
     if (!isConfirmed) {
       const preview = await this.rpc('preview_purge', request, { unbounded: true });
-      const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
+      const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's version archive, and cannot be undone`;
       shown = remainsOfPath(preview, setting);
       await this.confirm([`${effect}.`, ...shown], 'Purge it?');
     }

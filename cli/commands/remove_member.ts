@@ -16,11 +16,13 @@ export default class RemoveMember extends LeavingCommand<'remove_member'> {
   static override description =
     `Removes members from a group. The owner and admins can do this; only the owner removes an admin. If one name is refused, nobody is removed.
 
-The member's shares and transfers in this group end at once. The invitations into it that the member has used end, and no other existing one admits that account. The codes that still work for others are listed.
+The member's shares and transfers in this group end at once. If some files are only on the member's computers, the command names those files. At a terminal, it asks first.
 
-The files that no other computer has are named, and at a terminal it asks first.
+The invitations to this group that the member has used end. The group's other open invitations no longer admit that account. They still work for other people, so the command lists them.
 
-The member also leaves the groups that follow this one, unless they are a direct member there. If this group follows another, that one does not bring them back. With --from, the owner stops following it.`;
+The member also leaves the groups that follow this one, unless they are a direct member there. If this group follows a department, the department does not add a removed member again.
+
+With --from sales, this group stops following sales. Only the owner can do that.`;
   static override examples = [
     'mt remove_member lab bob',
     'mt remove_member lab cat dan',

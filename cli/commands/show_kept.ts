@@ -12,7 +12,13 @@ export default class ShowKept extends BaseCommand<'show_kept'> {
   static override description =
     `Lists the groups that this computer keeps, and their state. With --json it lists the synced folders too.
 
-complete: everything is here. fetching: files are being transferred. full: there is no room for the rest. waiting: it is blocked, and the lines below the table say why.`;
+complete: Every file is on this computer.
+
+fetching: Files are being transferred.
+
+full: There is no room for the remaining files.
+
+waiting: The folder is blocked, and the lines below the table say why.`;
   static override examples = ['mt show_kept', 'mt show_kept --json'];
   static override errors = [...DAEMON_ERRORS, 'NOT_LOGGED_IN'] as const;
 

@@ -62,21 +62,23 @@ type Released = Pick<ControlParams<'guard'>, 'only_held' | 'only_waiting' | 'pat
 
 export default class Sync extends BaseCommand<'sync'> {
   static override description =
-    `Syncs a folder with a group in both directions. With only a group, it shows that folder's status, problems, conflict copies, ignored paths and the other computers. Without arguments, it lists the synced folders.
+    `Syncs a folder with a group in both directions. With only a group, it shows that folder's status. Without arguments, it lists the synced folders.
 
 Files, directories, relative links, modification times and the executable bit sync within seconds. If two members edit a file at once, both versions are kept: plan.txt and "plan (bob 2026-12-25).txt". mt restore_file brings back deleted files and earlier versions for 30 days. mt ignore lists what does not sync.
 
-In a group made with --team, every member may edit every file. Otherwise only a file's publisher, the owner and admins may, until the owner or an admin runs mt allow_edits.
+Who may edit: In a group made with --team, every member may edit every file. In other groups, a file can be edited only by its publisher, the owner and admins. mt allow_edits changes that setting.
 
---only, --skip and --all replace this computer's selection; mt pin and mt free change a part of it. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
+Syncing a part: --only, --skip and --all choose which paths this computer syncs, and replace the earlier choice. To add or drop one path, use mt pin or mt free. Files that you leave out are removed from this disk, but stay in the group. A file stays on this disk if it has unpublished changes, or if it is the last copy.
 
-On Linux, --in-drive lets programs save in the drive instead of a folder, so the group may be larger than this disk. The saves go into a hidden folder, ~/.mt-drive/GROUP, and sync from there. An existing folder moves there with its files, and naming a directory moves it out again.
+Working in the drive: On Linux, --in-drive lets programs save the group's files in the drive (mt mount), so the group may be larger than this disk. Saved files go into a hidden folder, ~/.mt-drive/GROUP, and sync from there. If the group already has a folder on this computer, that folder moves there with its files. To get a visible folder again, run mt sync GROUP DIRECTORY.
 
-The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days. The guard is on by default in a team group. A reader can use --undo at any time, to give up the edits that they may not publish.
+The guard: The guard holds back a mass deletion or overwrite, and is on by default in a team group. It acts when this computer deletes or overwrites at least 100 files within ten minutes, and those are at least a third of the folder. --confirm then publishes the held changes. --undo fetches the group's versions instead, and moves your changed and new files to the version archive for 30 days. A reader can use --undo at any time, to give up the edits that they may not publish.
 
-A file that may be private waits, as when a git checkout removes its line from a .gitignore. --confirm PATH… publishes the waiting files at or below those paths. At a terminal, --confirm alone lists all waiting files, and asks. Without a terminal, it releases only the guard's hold, even with --yes.
+Files that wait: A file that may be private is not published until you confirm it. For example, a file waits after a git checkout has removed its line from a .gitignore. --confirm PATH… publishes the waiting files at or below those paths. At a terminal, --confirm without a path lists all waiting files, and asks. A script must name the paths: there, --confirm without a path publishes only the changes that the guard holds, even with --yes.
 
-Before the first sync of a directory that has files, it shows which are equal to the group's, new, different, or elsewhere in the group, and asks. --dry-run only shows that. If the group does not fit on the disk, it says so and offers a selection. Without a terminal, a first sync needs --yes if a .gitignore lists a file that would be published, if an earlier watch may have kept a file private, or if a file may have been purged.
+The first sync: If the directory already has files, the command compares them with the group's files, shows the result, and asks. --dry-run shows that comparison, and changes nothing. If the group does not fit on the disk, the command offers to sync a part of it.
+
+Without a terminal, a first sync needs --yes to publish a file that may be private. That is a file that a .gitignore lists, a file that an earlier mt watch may have kept private, or a file that may have been purged from the group.
 
 Syncing continues across restarts until mt unsync. If you move the folder, run the command again with the new path. For one direction only, use mt watch (send) or mt keep (receive).`;
   static override examples = [
@@ -105,7 +107,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     confirm: Flags.boolean({
       description: 'Publish the held changes, or the waiting files whose paths follow',
     }),
-    undo: Flags.boolean({ description: 'Give up the held changes' }),
+    undo: Flags.boolean({ description: 'Give up the held changes, and fetch the files again' }),
     'dry-run': Flags.boolean({ description: 'Compare the directory with the group, and change nothing' }),
     yes: Flags.boolean({ description: 'Do not ask before publishing files or deleting earlier versions' }),
     'archive-limit': Flags.string({

@@ -10,14 +10,14 @@ import type { ControlParams, ControlResult } from '../client/control-client.ts';
 import { previewLines } from './only-copies.ts';
 
 export const FOLLOW_FLAGS = {
-  follow: Flags.boolean({ description: 'With --from: its people join now and later, and leave when they leave it' }),
+  follow: Flags.boolean({ description: 'With --from: keep adding and removing people as they join and leave that group' }),
   except: Flags.string({
     description: 'With --follow: leave this person out',
     helpValue: 'USER',
     multiple: true,
     multipleNonGreedy: true,
   }),
-  stay: Flags.boolean({ description: 'This person stays, also after leaving a group that this one follows' }),
+  stay: Flags.boolean({ description: 'Keep this person here after they leave a group that this one follows' }),
   yes: Flags.boolean({ description: 'With --follow: do not ask' }),
 };
 

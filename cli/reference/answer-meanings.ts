@@ -133,7 +133,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'losses.editable_snapshots': 'Up to 100 further snapshots with a file that one edit would then destroy',
   'losses.editable_snapshots.name': "The snapshot's name",
   'losses.editable_count': 'How many such snapshots there are; absent if none',
-  'shares.archived': 'The row is a corrupt earlier version in a folder’s archive',
+  'shares.archived': 'The row is a corrupt earlier version in a folder’s version archive',
   large_deletions:
     'The deletions of at least 1 GiB and a third of a group within 14 days, by you or in a group that you own',
   sign_on: "The account's standing with the sign-on provider",
@@ -302,10 +302,10 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'waiting.cause, confirmed.cause': '[Why it waits](rules.md#why-a-file-waits)',
   'waiting.from, confirmed.from': 'The group out of whose folder it was moved',
   'sync.archived':
-    "Files in this computer's archive that the trackers cannot restore; after `--undo`, those that it has put there",
+    "Files in this computer's version archive that the trackers cannot restore; after `--undo`, those that it has put there",
   until: 'How long it is kept, in Unix ms',
   'sync.undo_since': 'From when this computer can undo every change, in Unix ms; null if unknown',
-  undo_limited: "The archive's limit has shortened that period",
+  undo_limited: "The version archive's limit has shortened that period",
   history_since: "From when the history is complete, in Unix ms; null if from the group's creation",
   'sync.history_since':
     "From when the history is complete, in Unix ms; null if from the group's creation, or if no tracker responds",
@@ -324,7 +324,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   still_waiting: 'The number of entries that still wait after `--confirm`. Absent if none',
   archive_size: 'The disk space that the version archive takes, in bytes. Absent if none',
   archive_limit: 'In bytes; null for the default, or with `unlimited`',
-  unlimited: 'The archive has no limit',
+  unlimited: 'The version archive has no limit',
   'wait.has_open': 'Never set by this command',
   'wait.waiting, wait_for_folder.waiting':
     'The first files that were once ignored, and stay unpublished until you decide',
@@ -383,7 +383,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   files_here: "How many of a directory's files are on this computer",
   'entries.copies': 'The fewest copies that any of its files has; null without files',
   'pin.paths': 'The paths in the group. An empty one is the whole group',
-  freed: 'The bytes that have left the folder and its archive',
+  freed: 'The bytes that have left the folder and its version archive',
   'free.kept': 'The first files that stay',
   'free.kept.reason': 'Why it stays, for people',
   kept_more: 'How many more stay',
@@ -424,7 +424,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'expired_links.kind': 'As in `links`',
   'expired_links.state': 'As in `links`',
   deleted_files: 'The files that a plain link leaves out, because they were deleted',
-  unkept: 'The first files that an edit may take out of the link, because no keeper or archive has them',
+  unkept: 'The first files that an edit may take out of the link, because no keeper or version archive has them',
   unhosted: "The first files that need a member's computer to be on",
   'hidden_count, link.left_out_count, create_link.left_out_count, unkept_count, unhosted_count':
     'The number of all such files',
@@ -654,7 +654,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   earlier_backup: 'The path that the warning `EARLIER_BACKUP` names; otherwise null',
   'disk_free, disk_size': "In bytes, of the store's disk, or else the tracker's; null if unknown",
   'server backup.last_backup_at, offsite check.checked_at, valid_until, stored_at': 'Unix ms',
-  log_archives: "The state of the log's archive in each place",
+  log_archives: "The state of the log archive in each place",
   'log_archives.place': "The `--backup` directory, or the store's bucket",
   'log_archives.archived_at': 'When its last segment was written, in Unix ms; null if it has none',
   behind_since: 'Since when a change has waited for it, in Unix ms; null if none does',

@@ -57,7 +57,7 @@ export function folderDetails(folder: FolderDetails, copies: CopyCounts | null, 
     ...when(folder.missing > 0, ['missing', `${folder.missing} of the group's files`]),
     ...when(Boolean(folder.undo_since), [
       'undo',
-      `back to ${formatTime(folder.undo_since ?? 0)}${folder.undo_limited ? ': the archive was full' : ''}`,
+      `back to ${formatTime(folder.undo_since ?? 0)}${folder.undo_limited ? ': the version archive was full' : ''}`,
     ]),
     ...when(folder.archive_size !== undefined, ['versions', archiveText(folder)]),
     ...when(folder.status === 'paused', ['', `To continue: mt sync ${group_id} --resume`]),

@@ -90,7 +90,7 @@ export function waitingLines(verb: string, waiting: readonly WaitingEntry[]): st
 function archivedLines(groupId: string, paths: readonly string[]): string[] {
   const more = paths.length - LISTED_MAX;
   return [
-    `${plural(paths.length, 'edited or new file moves', 'edited or new files move')} to the archive for 30 days:`,
+    `${plural(paths.length, 'edited or new file moves', 'edited or new files move')} to the version archive for 30 days:`,
     ...paths.slice(0, LISTED_MAX).map((path) => `  ${escapeForTerminal(path)}`),
     ...(more > 0 ? [`  and ${more} more, which were written earlier`] : []),
     `To get one back, copy it from the place that this lists: mt sync ${groupId}`,

@@ -97,8 +97,8 @@ export class LogPlan {
       return new MtError('INTEGRITY', this.#describe(obstacle), advice);
     }
     if (obstacle.kind === 'gap' && obstacle.index < this.#archiveStart) {
-      const message = `The backup is older than the log archive: it ends at entry ${obstacle.index - 1}, and the archive begins at entry ${this.#archiveStart}`;
-      const advice = `Nothing was changed. Restore a newer backup or copy, which the archive continues. To restore this one without the later changes, add --until backup.`;
+      const message = `The backup is older than the log archive: it ends at entry ${obstacle.index - 1}, and the log archive begins at entry ${this.#archiveStart}`;
+      const advice = `Nothing was changed. Restore a newer backup or copy, which the log archive continues. To restore this one without the later changes, add --until backup.`;
       return new MtError('INTEGRITY', message, advice);
     }
     const code = obstacle.kind === 'unread' ? 'NEEDS_ATTENTION' : 'INTEGRITY';

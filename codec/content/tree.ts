@@ -149,6 +149,6 @@ function tooLarge(what: string): MtError {
   return new MtError(
     'TOO_LARGE',
     `The directory cannot be shared: ${what}`,
-    'Share parts of it, or one archive of it.',
+    'Share parts of it, or one ZIP or tar file of it.',
   );
 }

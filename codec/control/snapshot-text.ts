@@ -4,7 +4,7 @@ import type { SnapshotGaps } from './rewind-api.ts';
 
 export function describeUnsecured({ unsecured = [], unsecured_count = 0 }: SnapshotGaps): string {
   const more = unsecured_count > unsecured.length ? ` and ${unsecured_count - unsecured.length} more` : '';
-  return `One edit could destroy the snapshot's version of ${unsecured.join(', ')}${more}: no second computer or archive has confirmed a copy`;
+  return `One edit could destroy the snapshot's version of ${unsecured.join(', ')}${more}: no second computer or version archive has confirmed a copy`;
 }
 
 /** Refuses to report success for a snapshot with such files. @throws MtError NEEDS_ATTENTION */

@@ -187,7 +187,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       time(codec.VERSION_RETENTION_MS),
       '`--undo-days` extends it. `mt keep --versions` keeps earlier versions for as long as their file exists',
     ],
-    ["a folder's archive", `${100 * ARCHIVE_SHARE_DEFAULT}% of its disk`, '`mt sync --archive-limit`'],
+    ["a folder's version archive", `${100 * ARCHIVE_SHARE_DEFAULT}% of its disk`, '`mt sync --archive-limit`'],
     ['snapshots of one group', count(SNAPSHOTS_PER_GROUP_MAX), ''],
     [
       'earlier versions of one file',

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../common/base-command.ts';
 export default class DesktopStatus extends BaseCommand<'desktop status'> {
   static override description = `Says whether this computer syncs, as the status icon does.
 
-It exits with 0 in every state, so that a status bar can run it. With --json, state is the first that applies of stopped, logged_out, attention, held, offline, paused, syncing and up_to_date, or else no_folder. Sending counts as syncing. The wording of text may change.`;
+It exits with 0 in every state, so that a status bar can run it. With --json, the field state is the first of these that applies: stopped, logged_out, attention, held, offline, paused, syncing, up_to_date, no_folder. Sending counts as syncing. The wording of the field text may change.`;
   static override examples = [
     'mt desktop status',
     { description: 'For a status bar:', command: 'mt desktop status --json' },

@@ -12,9 +12,9 @@ import { GUEST_ACCESS_TEXT } from '../../render/guests.ts';
 export default class OperatorAddMember extends OperatorCommand<'operator add_member'> {
   static override description = `Adds accounts to any group, or gives one member another role.
 
-Of several names, members keep their roles, and nobody is added if one is refused. The group's history shows it, also when you add yourself.
+If you name several people, those who are already members keep their roles. If one name is refused, nobody is added. The group's history shows each addition, even if you add yourself.
 
-With --from and --follow, the group follows another from now on. It asks first. Without a terminal, it needs --yes. See: mt help people/a-project-follows-a-department`;
+With --from sales --follow, the group follows sales: people are added and removed as they join and leave sales. The command asks first. Without a terminal, it needs --yes. For an example, see: mt help people/a-project-follows-a-department`;
   static override examples = [
     'mt operator add_member sales bob cat',
     'mt operator add_member sales cat --role owner',

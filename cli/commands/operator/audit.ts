@@ -32,7 +32,9 @@ const FORMATS: Readonly<Record<'text' | 'csv' | 'json', Format>> = {
 export default class OperatorAudit extends OperatorCommand<'operator audit'> {
   static override description = `Shows the audit trail, oldest first.
 
-It has logins, every change of access, and downloads through the gateway. Paths are shown only in your own groups. The export ends with the log's head, against which mt trackerd verify --expect checks the trackers' data later.`;
+The trail has logins, every change of access, and downloads through the gateway. Paths are shown only in your own groups.
+
+An export ends with the index and hash of the log's last entry. Give that value to mt trackerd verify --expect later, to check that the trackers still have the same history.`;
   static override examples = ['mt operator audit --since 7d --user bob', 'mt operator audit --csv > audit.csv'];
   static override flags = {
     ...SINCE_FLAG,

@@ -8,9 +8,9 @@ import { userArg } from '../../input/arguments.ts';
 export default class OperatorGuest extends OperatorCommand<'operator guest'> {
   static override description = `Makes an account a guest, who sees only their own groups.
 
-Its links, invitations and requests to join end. So does any ordinary invitation that it used. An owner, an admin or an operator cannot be a guest.
+The account's links, invitations and requests to join end. If the account has used an invitation that was not for guests, that invitation ends too. An owner, an admin or an operator cannot be a guest.
 
-It leaves the groups in which it is only through a department. That needs --yes if no other computer has some of its files there.`;
+A guest is never added through a department, so the account leaves the groups in which it is an indirect member. If some files of those groups are only on the account's computers, the command needs --yes.`;
   static override examples = ['mt operator guest bob', 'mt operator guest bob --off'];
   static override args = { user_id: userArg };
   static override flags = {

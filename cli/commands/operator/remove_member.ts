@@ -10,9 +10,9 @@ import { explicitGroupArg, optionalArg } from '../../input/arguments.ts';
 export default class OperatorRemoveMember extends OperatorCommand<'operator remove_member'> {
   static override description = `Removes a member from any group.
 
-It needs a code and --yes only if no other computer has some of the member's files. The member also leaves the groups that follow this one, unless they are a direct member there.
+The member also leaves the groups that follow this one, unless they are a direct member there. If some files are only on the member's computers, the command needs your authenticator app's code and --yes.
 
-With --from, the group stops following another. That always needs a code.`;
+With --from sales, the group stops following sales. That always needs your authenticator app's code.`;
   static override examples = ['mt operator remove_member sales bob', 'mt operator remove_member lab --from sales'];
   static override args = { group_id: explicitGroupArg, user_id: optionalArg('The member') };
   static override flags = { ...UNFOLLOW_FLAGS, ...YES_FLAG, ...OTP_FLAG };

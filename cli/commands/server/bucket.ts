@@ -25,7 +25,13 @@ const USAGES: Readonly<Record<Action, string>> = {
 export default class ServerBucket extends ServerCommand<'server bucket'> {
   static override description = `Takes over, checks, exports or cleans up the store's bucket.
 
-take makes this server the one that may write there. check lists the bucket and reads a sample back; the exit number is 8 if it finds damage. export DIR writes plain files as a store's directory, and can be repeated. forget lists what the bucket has of an ended group, or of no group, and deletes it with --yes.`;
+take: Makes this server the only one that may write to the bucket.
+
+check: Lists the bucket, and reads a sample of its files back. The exit number is 8 if it finds damage.
+
+export DIR: Writes the bucket's files into DIR, decrypted and laid out as a store's directory. You can run it again.
+
+forget: Lists what the bucket still has of a group that has ended. With --unlisted, it lists the files that belong to no group. It deletes the listed files only with --yes.`;
   static override examples = [
     'mt server bucket check --all',
     'mt server bucket export /mnt/disk/groups',

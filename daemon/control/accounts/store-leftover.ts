@@ -153,7 +153,7 @@ function currentFilesError(groupId: string, paths: readonly string[]): MtError {
 function snapshotError(groupId: string, name: string, paths: readonly string[]): MtError {
   return new MtError(
     'NEEDS_ATTENTION',
-    `The server's copy of ${groupId} was not deleted, because no keeper, archive or pair of computers has confirmed these files of the snapshot "${name}": ${named(paths)}`,
+    `The server's copy of ${groupId} was not deleted, because no keeper, version archive or pair of computers has confirmed these files of the snapshot "${name}": ${named(paths)}`,
     withCommand(
       'Let a keeper fetch them while the server stores the group: ',
       `mt keep ${groupId} <directory>`,

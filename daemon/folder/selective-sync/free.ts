@@ -27,10 +27,10 @@ const REASONS = {
   selected: { message: 'It was changed or selected again meanwhile' },
   pending: { message: 'It leaves once it is in sync, and another computer has confirmed its copy' },
   evicted: {
-    message: 'It has left the folder, and stays in the archive until another computer confirms its copy again',
+    message: 'It has left the folder, and stays in the version archive until another computer confirms its copy again',
   },
   earlier: {
-    message: 'It has left the folder. The group has a newer version or none, so this one stays in the archive for undo',
+    message: 'It has left the folder. The group has a newer version or none, so this one stays in the version archive for undo',
   },
 } as const;
 

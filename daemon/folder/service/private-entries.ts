@@ -24,7 +24,7 @@ type Objection = (entry: TreeEntry) => string | null;
 export function requireNoPrivateEntry(folders: Folders, directory: string, entries: readonly TreeEntry[]): void {
   const data = folders.dataIn(directory);
   const objections: Objection[] = [
-    ({ path }) => (basename(path) === PRIVATE_DIRECTORY ? "a folder's archive of deleted files" : null),
+    ({ path }) => (basename(path) === PRIVATE_DIRECTORY ? "a folder's version archive, with its deleted files" : null),
     ({ path }) => (data.includes('') || data.includes(path) ? "mini-torrent's own data, with its keys" : null),
     (entry) => (isBackup(directory, entry) ? 'a backup with the cluster key' : null),
     ...folders.all.flatMap((folder) => objectionOf(folder, directory) ?? []),

@@ -23,7 +23,7 @@ export class IncompleteArchive extends PublicError {
 
   constructor(missing: MissingFiles, restUrl: string) {
     const [lacks, files] = missing.count === 1 ? ['one file', 'this file'] : [`${missing.count} files`, 'these files'];
-    const start = `${missing.hasUnknown ? `${OLD_LINK_MESSAGE}. The archive would also` : 'The archive would'} lack ${lacks}.`;
+    const start = `${missing.hasUnknown ? `${OLD_LINK_MESSAGE}. The ZIP file would also` : 'The ZIP file would'} lack ${lacks}.`;
     if (missing.count === 0) super('PATH_NOT_FOUND', OLD_LINK_MESSAGE, 'Ask its sender for a new link.');
     else if (missing.isGone) super('PATH_NOT_FOUND', `${start} No computer has ${files} any more`);
     else super('NO_SEEDERS', `${start} No computer that has ${files} is online`, 'Try again later.');
@@ -62,7 +62,7 @@ export async function exactArchiveOf(
   const requireWritable = (path: string, { kind, target = '' }: Pick<PathRow, 'kind' | 'target'>): void => {
     const refusal = refusalOf({ path, kind, target }, { hasParent: true });
     if (!refusal) return;
-    const message = `The archive would contain "${maskBidi(path)}", and ${refusal.reason}`;
+    const message = `The ZIP file would contain "${maskBidi(path)}", and ${refusal.reason}`;
     throw new PublicError('FORBIDDEN', message, 'Download another directory, or single files.');
   };
   requireWritable(name, directory);

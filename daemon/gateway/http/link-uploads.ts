@@ -283,7 +283,7 @@ function pathFor({ link, exchange }: LinkVisit, { name, directoryKey }: Details)
   }
   if (directoryKey === undefined) return path;
 
-  const advice = 'Upload its files, or a ZIP archive of it.';
+  const advice = 'Upload its files, or a ZIP file of it.';
   if (names.length - 1 > LINK_UPLOAD_DEPTH_MAX)
     throw new PublicError('INVALID_NAME', `A folder may be at most ${LINK_UPLOAD_DEPTH_MAX} levels deep`, advice);
   if (!v.is(visitorDirectorySchema, { key: directoryKey, path: parentOf(name) }))

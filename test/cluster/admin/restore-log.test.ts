@@ -151,7 +151,7 @@ test('the result is exact, and a missing, cut or contradicting segment stops it 
     safety.is(await restore([a, c], 'backup'), '0 groups');
     safety.match(
       await restore([b, c]),
-      `older than the log archive: it ends at entry ${last - 3}, and the archive begins`,
+      `older than the log archive: it ends at entry ${last - 3}, and the log archive begins`,
     );
     const aheadData = Buffer.from(rows[last - 2]!.data);
     stampCommand(aheadData, Date.now() + 365 * DAY_MS);

@@ -79,7 +79,7 @@ export class Archive {
     if (hasOtherHardLinks(stat) && this.#workspace.disk.space().freeBytes < stat!.size)
       throw new MtError(
         'DISK_FULL',
-        'It has other hard links, and the disk has no room to archive a copy',
+        'It has other hard links, and the disk has no room for a copy in the version archive',
         'Free some space.',
       );
   }
