@@ -192,7 +192,11 @@ export function toMtError(error: unknown): MtError {
   return new MtError('INTERNAL', message, undefined, { cause: error });
 }
 
-export const HOW_TO_LOG_IN = withCommand('Log in with: ', 'mt login <user_id>', '. Without an account: mt join');
+export const HOW_TO_LOG_IN = withCommand(
+  'Log in with: ',
+  'mt login <user_id>',
+  '. If you have no account yet: mt join',
+);
 
 export function notLoggedIn(): MtError {
   return new MtError('NOT_LOGGED_IN', 'You are not logged in', HOW_TO_LOG_IN);

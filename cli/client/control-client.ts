@@ -221,7 +221,7 @@ const HOW_TO_START_SERVER = withCommand(
 const HOW_TO_BEGIN = withCommand(
   'Begin with ',
   'mt join <code>',
-  ', or with mt server start for a new team. With a tracker file, run mt daemon start <file>.',
+  ' if somebody has invited you. To start a new team: mt server start. If you have a tracker file: mt daemon start <file>',
 );
 
 function unreachable(socketPath: string, error: NodeJS.ErrnoException): MtError {

@@ -91,7 +91,7 @@ export async function restartInCluster(cluster: Cluster, { data_dir, socket }: C
 function codeNeeded(): MtError {
   return new MtError(
     'USAGE',
-    'A code is needed: this computer knows no trackers',
+    'An invitation code is needed, because this computer knows no server yet',
     withCommand('Ask a member for one (they run ', 'mt invite', '), or start a server of your own: mt server start'),
   );
 }

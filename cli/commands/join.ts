@@ -366,7 +366,7 @@ function notACodeError(name: string): MtError {
     'The first argument must be an invitation code, which begins with "mt1"',
     [
       `To ask to join a group: mt join_group ${name}`,
-      'With a code, your name follows it: mt join <code> [user_id]',
+      'To give your user name, put it after the code: mt join <code> [user_id]',
       'On the server, run mt join alone, and it asks for your name.',
     ],
   );

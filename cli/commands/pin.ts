@@ -53,5 +53,5 @@ If the group has no folder on this computer, the command starts one in the top f
 function withFolderAdvice(error: unknown, groupId: string, paths: string[]): unknown {
   if (!isMtError(error, 'NO_SUCH_SHARE') || paths.includes('')) return error;
   const command = `mt sync ${groupId} <directory> ${selectionFlags({ only: paths, skip: [] })}`;
-  return new MtError(error.code, error.reason, `To start a folder with only that: ${command}`);
+  return new MtError(error.code, error.reason, `To start a folder that syncs only what you named: ${command}`);
 }

@@ -10,7 +10,9 @@ import type { ControlParams, ControlResult } from '../client/control-client.ts';
 import { previewLines } from './only-copies.ts';
 
 export const FOLLOW_FLAGS = {
-  follow: Flags.boolean({ description: 'With --from: keep adding and removing people as they join and leave that group' }),
+  follow: Flags.boolean({
+    description: 'With --from: keep adding and removing people as they join and leave that group',
+  }),
   except: Flags.string({
     description: 'With --follow: leave this person out',
     helpValue: 'USER',
@@ -46,7 +48,7 @@ export function readFollow(group_id: string, userIds: readonly string[], flags: 
   if (!flags.follow && except.length > 0) throw usage('--except needs --follow');
   if (!flags.follow) return null;
 
-  if (from === undefined || userIds.length > 0) throw usage('--follow takes --from GROUP, and no names');
+  if (from === undefined || userIds.length > 0) throw usage('--follow needs --from GROUP, and takes no user names');
   if (role !== 'member' && role !== 'reader') throw usage('With --follow, the role is member or reader');
   return { group_id, from: requireId('group', from), role, except: except.map((typed) => requireId('user', typed)) };
 }

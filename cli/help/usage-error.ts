@@ -44,6 +44,10 @@ export async function usageError(error: CLIError, { name, command, argv }: Resol
   const lacking = Object.entries(command.flags).find(([flag, { required }]) => required && !hasFlag(argv, `--${flag}`));
   if (lacking) return new MtError('USAGE', `${name} needs --${lacking[0]}`, help);
   const message = error.message.replace(/\nSee more help with --help$/, '').replaceAll(/\s*\n\s*/g, ' ');
+  // oclif's "Expected editor to be one of: …" reads as if `editor` were the argument's name.
+  const choice = /^Expected (?<typed>.+) to be one of: (?<options>.+)$/.exec(message)?.groups;
+  if (choice)
+    return new MtError('USAGE', `${name} does not take ${shown([choice.typed!])}`, `Choose one of: ${choice.options}`);
   return new MtError('USAGE', `${name}: ${message}`, help);
 }
 

@@ -21,7 +21,7 @@ export function requirePathBeforeGroup(command: string, [path, groupId]: readonl
   if (!isLikely || existsSync(path) || !existsSync(groupId)) return;
   throw new MtError(
     'PATH_NOT_FOUND',
-    `${path} does not exist here`,
+    `There is no file ${path} in the current directory`,
     `Did you mean: mt ${command} ${quoteForShell(groupId)} ${path}`,
   );
 }

@@ -39,7 +39,9 @@ export async function groupForShortLine(line: GrouplessLine, rpc: DaemonRpc): Pr
   if (isGroup) return null;
   if (groups.length === 0) throw needsGroup('You are not in any group yet. See them all with: mt list_groups');
   const more = groups.length > GROUPS_LISTED_MAX ? ', …' : '';
-  throw needsGroup(`Name one of ${groups.slice(0, GROUPS_LISTED_MAX).join(', ')}${more}, or run it in its folder.`);
+  throw needsGroup(
+    `Name one of ${groups.slice(0, GROUPS_LISTED_MAX).join(', ')}${more}, or run the command inside the group's folder.`,
+  );
 }
 
 /**

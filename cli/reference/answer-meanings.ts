@@ -654,7 +654,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   earlier_backup: 'The path that the warning `EARLIER_BACKUP` names; otherwise null',
   'disk_free, disk_size': "In bytes, of the store's disk, or else the tracker's; null if unknown",
   'server backup.last_backup_at, offsite check.checked_at, valid_until, stored_at': 'Unix ms',
-  log_archives: "The state of the log archive in each place",
+  log_archives: 'The state of the log archive in each place',
   'log_archives.place': "The `--backup` directory, or the store's bucket",
   'log_archives.archived_at': 'When its last segment was written, in Unix ms; null if it has none',
   behind_since: 'Since when a change has waited for it, in Unix ms; null if none does',

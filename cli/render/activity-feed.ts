@@ -104,7 +104,7 @@ export class ActivityFeed {
 
 /** Returns the sentences that follow the preview and the result of restoring a line's deleted files. */
 export function restoreWarningsOf({ isCut }: FeedLine): string[] {
-  return isCut ? ['The deletion may have begun before this line. Restore any earlier files from the Trash.'] : [];
+  return isCut ? ['The same deletion may have included earlier files. Restore those from the Trash.'] : [];
 }
 
 /** Reports whether a poll returned every new row, and leaves the earlier rows and their `present_path` valid. */

@@ -78,7 +78,7 @@ export const ERROR_CAUSES = {
   before_history: advised<'start'>('Choose a later one'),
 
   // A file in a group.
-  no_such_version: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('See which there are: ', mt(`list_versions ${group}`, file))),
+  no_such_version: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('List its versions with: ', mt(`list_versions ${group}`, file))),
   version_lost: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('See who has which: ', mt(`list_versions ${group}`, file))),
   file_removed: advised<'group' | 'file' | 'version'>(null, ({ group, file, version }, mt) => withCommand('Bring it back with: ', mt(`restore_file ${group}`, file), `. Or fetch it only for you: ${mt(`download_file ${group}`, file, { flags: `--version ${version}` })}`)),
   file_exists: advised<'group' | 'file'>('Rename your file, or remove the other one first', ({ group, file }, mt) => withCommand('Rename your file, or remove the other one first: ', mt(`remove_file ${group}`, file))),

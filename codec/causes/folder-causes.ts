@@ -103,7 +103,7 @@ export const FOLDER_CAUSES = {
   refused_name: problem('rename-at-gateway', 'This disk does not allow its name. Rename it on another computer'),
   windows_name: problem('rename-at-gateway', 'Windows does not allow its name. Rename it on another computer'),
   altered_name: problem('rename-at-gateway', 'This disk would refuse or alter its name, for example by dropping a final dot or changing its case. Rename it on another computer'),
-  ignored_rename: problem('reveal', 'This disk ignored the rename to this name. Rename it by hand, by way of a third name'),
+  ignored_rename: problem('reveal', 'This disk ignored the rename to this name. Rename it by hand: first to a temporary name, then to this one'),
   not_utf8: problem('reveal', (_, select) => `Its name ${select('is not valid UTF-8', 'has characters that other computers cannot read')}. Rename it`),
   unicode_twin: problem('reveal', (_, select) => `Another name in its ${select('directory differs only in Unicode normalisation', 'folder looks exactly the same')}. Rename one of them`),
   case_twin: problem('rename-at-gateway', (_, select) => `This disk cannot tell its name from another one in the same ${select('directory', 'folder')}. Rename one of them on another computer`),

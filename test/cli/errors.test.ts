@@ -246,7 +246,10 @@ test('without a daemon, the error names the socket and suggests mt daemon start'
 test('a first command names mt join, and a later one how to start the daemon again', async () => {
   const state = mkdtempSync(join(tmpdir(), 'mt-first-'));
   const advice = async () => (await mt(['ls'], { socket: nowhere, env: { XDG_STATE_HOME: state } })).stderr;
-  assert.match(await advice(), '\nBegin with mt join <code>, or with mt server start');
+  assert.match(
+    await advice(),
+    '\nBegin with mt join <code> if somebody has invited you. To start a new team: mt server start',
+  );
   recordStart({ XDG_STATE_HOME: state }, { at: 1, data_dir: state, socket: nowhere, config: null, options: {} });
   assert.match(await advice(), /\nStart it with: mt daemon start\n$/);
   mkdirSync(ownServerDir({ XDG_STATE_HOME: state }));

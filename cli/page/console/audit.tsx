@@ -157,7 +157,8 @@ function ExportDialog({ filter, onClose }: { filter: Filter; onClose: () => void
             personnel records.
           </p>
           <p class="quiet">
-            Its last line lets you check that a later backup has the same history: <span class="hash">{made.head}</span>
+            The file’s last line has this value, with which you can check that a later backup has the same history:{' '}
+            <span class="hash">{made.head}</span>
           </p>
           <footer>
             <CsvLink report="audit" url={made.url} />

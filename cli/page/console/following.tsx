@@ -61,7 +61,10 @@ export function OperatorFollowDialog({ groupId, follows }: { groupId: Id; follow
         plan ? (
           <FollowPreview following={request} plan={plan} />
         ) : (
-          <p>Its people join this group, now and later, and leave it when they leave the department.</p>
+          <p>
+            Everybody in the department joins this group, including people who come later. Whoever leaves the department
+            is removed from this group.
+          </p>
         )
       }
     </ActionDialog>

@@ -78,8 +78,8 @@ function OtherGroups({ days }: { days: number }) {
     <>
       <h2>Other groups</h2>
       <p class="quiet">
-        You are not a member of these groups, so their files are only counted. A move counts as one removal and one
-        addition. Audit has the changes of access in all groups.
+        You are not a member of these groups, so you see how many files have changed, but not their names. A move counts
+        as one removal and one addition. To see who has gained or lost access in any group, open Audit.
       </p>
       <RecordTable columns={['Group', 'Files', 'Last change']}>
         {groups
@@ -119,7 +119,9 @@ function Changes({ groupIds, days }: { groupIds: readonly Id[]; days: number }) 
   return (
     <>
       {busy.length > 0 && (
-        <p class="quiet">Only the latest changes are shown of {listOfNames(busy)}. A group’s History has the others.</p>
+        <p class="quiet">
+          For {listOfNames(busy)}, this list has only the latest changes. The earlier ones are in each group’s History.
+        </p>
       )}
       <RecordTable columns={['Change', 'Group', 'Time']}>
         {lines

@@ -124,7 +124,7 @@ export function GuestDialog({ id, on }: { id: Id; on: boolean }) {
         <>
           <p>
             {on
-              ? `${personName(id)} will see only their own groups. Their links, invitations and requests to join end. So does any ordinary invitation that they used.`
+              ? `${personName(id)} will see only their own groups. Their links, invitations and requests to join end. If they have used an invitation that was not for guests, that invitation ends too.`
               : `${personName(id)} will see the name of every group, and can create groups, links and invitations.`}
           </p>
           <Effects lines={alsoLines(plan, groupName)} />

@@ -37,7 +37,8 @@ export function ResetPasswordDialog({ id }: { id: Id }) {
                   'are suspended until they resume them',
                 ]),
                 made.unlinked === true && 'The account is no longer linked to the sign-on provider.',
-                made.link_by !== undefined && `It lapses unless they link it by ${formatWhen(made.link_by)}.`,
+                made.link_by !== undefined &&
+                  `They must link the account to the sign-on provider by ${formatWhen(made.link_by)}. Otherwise it lapses, and its logins and links pause.`,
               ]}
             />
             {made.login_code !== undefined && <LoginCode id={id} code={made.url ?? made.login_code} />}
@@ -58,9 +59,9 @@ export function ResetPasswordDialog({ id }: { id: Id }) {
               countSentence(plan.app_passwords, 'app password', ['ends', 'end']),
               countSentence(plan.invitations, 'invitation', ['ends', 'end']),
               plan.suspended_links > 0 &&
-                'Their links that show later changes or take uploads are suspended until they resume them.',
+                'Their links are suspended if those show later changes or take uploads. They can resume each link afterwards.',
               ownSignOn.value !== null &&
-                'If the account is linked or has lapsed, that ends. The password then works even if the provider refuses them.',
+                'If the account is linked to the sign-on provider, the reset unlinks it. Any lapse ends too. The new password works even if the provider refuses this person.',
             ]}
           />
           <ServerLogout plan={plan} />

@@ -33,7 +33,9 @@ export function Standing({ status: { state, identity, deadline, is_checked, laps
   }
   if (deadline === null) return <p class="quiet">This account keeps its password, and never lapses.</p>;
 
-  const checks = is_checked ? 'which is asked every 15 minutes' : 'which does not confirm them at present';
+  const checks = is_checked
+    ? 'which is asked about this person every 15 minutes'
+    : 'which does not confirm this person at present';
   return (
     <p class="quiet">
       {state === 'linked' ? `Linked to ${identity} at the provider, ${checks}.` : 'Not linked yet.'} Unless they sign

@@ -91,7 +91,9 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
               Links to it stop working.
             </p>
             {plan.item_versions.some(({ stays }) => !stays) && (
-              <p>With it go: {someOf(plan.item_versions.filter(({ stays }) => !stays).map(describeItemVersion))}.</p>
+              <p>
+                This also deletes: {someOf(plan.item_versions.filter(({ stays }) => !stays).map(describeItemVersion))}.
+              </p>
             )}
             <h3>What stays</h3>
             <Effects lines={remainsOf(plan)} />

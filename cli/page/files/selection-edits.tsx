@@ -69,7 +69,7 @@ export async function editSelection(group_id: Id, paths: readonly string[], to: 
 async function askAboutTaken({ count, replaceable, names }: SelectionResult['taken'], to: string, total: number) {
   const named = `${names.map((name) => `“${name}”`).join(', ')}${count > names.length ? ` and ${count - names.length} more` : ''}`;
   const lines = [`${count === 1 ? 'This name is' : 'These names are'} taken in ${to || 'All files'}: ${named}.`];
-  if (replaceable > 0) lines.push('A replaced file stays among the versions of the new one.');
+  if (replaceable > 0) lines.push('If you replace a file, it is kept as an earlier version of the new file.');
   if (replaceable > 0 && replaceable < count)
     lines.push(`Only a file can replace a file, so Replace skips ${plural(count - replaceable, 'item')}.`);
   if (total > 1) lines.push('Nothing has been moved yet.');
@@ -100,7 +100,7 @@ export function failureOf(
 ): RequestError {
   const reasons = errors.slice(0, ERRORS_SHOWN_MAX).map((error) => new RequestError(error));
   if (done === 0 && failed === 1) return reasons[0]!;
-  const more = failed > reasons.length ? [`That leaves ${failed} in all.`] : [];
+  const more = failed > reasons.length ? [`In all, ${failed} could not be changed.`] : [];
   const message = [summary, ...reasons.map(({ message }) => asSentence(message)), ...more].join(' ');
   return new RequestError({ code: 'REFUSED', message, suggestion: reasons[0]?.advice ?? undefined });
 }

@@ -124,7 +124,7 @@ function TrashRows({ groupId, parent, onOpen }: RowsProps) {
       {data.total > limit && <QuietButton text="Show more" onClick={() => setLimit(limit + ROWS_PER_STEP)} />}
       {data.stored_since !== undefined && (
         <p class="quiet">
-          The server’s oldest earlier version was replaced or deleted {formatWhen(data.stored_since)}.
+          The deleted files and earlier versions on the server go back to {formatWhen(data.stored_since)}.
         </p>
       )}
       {chosen && <PurgeDialog groupId={groupId} row={chosen} onClose={() => setChosen(null)} onPurged={refresh} />}

@@ -32,7 +32,8 @@ const MESSAGES: Readonly<Record<UndoPlan['effect'], (path: string) => { preview:
 /** The Trash's newest rows, among which a deleted directory is looked for. */
 const TRASH_ROWS_MAX = 200;
 
-const SOME_SKIPPED = 'The others have been restored, replaced or deleted again since, or are no longer kept.';
+const SOME_SKIPPED =
+  'The other files were skipped: they have been restored, replaced or deleted again since, or are no longer kept.';
 
 /** What an undo will do, and a function that does it and returns the message to show. */
 interface Prepared {
@@ -135,7 +136,7 @@ function prepareMoves(group_id: Id, line: FeedLine, onProgress: OnProgress): Pre
   };
   const sentences = [`This moves ${what} back for everybody. It overwrites no later change.`];
   if (rows.some(({ type }) => type === 'replaced')) sentences.push('The files that they replaced return.');
-  if (isCut) sentences.push('The move may have begun before this line.');
+  if (isCut) sentences.push('The same move may have included earlier files, which this does not move back.');
   return { preview: sentences.join(' '), apply };
 }
 

@@ -124,8 +124,8 @@ export function DriveSettings({ folder, onChanged }: FolderProps): JSX.Element |
       ) : (
         <>
           <p class="quiet">
-            Work in {where} instead, which also shows the files that are not on this computer. Your files move there
-            from {shortPath(folder.path)}.
+            You can work in {where} instead of a folder. The drive also shows the files that are not on this computer.
+            If you choose that, your files move there from {shortPath(folder.path)}.
           </p>
           <SaveInDrive groupId={folder.group_id} onSaved={onChanged} />
         </>

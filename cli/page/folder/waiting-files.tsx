@@ -17,8 +17,10 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   unapplied: 'It may be private: a .gitignore file for its folder could not be applied.',
   purged: 'It may be a copy of a file that was deleted from the group for good.',
   meanwhile: 'It was created or edited while you or this computer had no access, or while the group was archived.',
-  moved: 'You moved it to another group, which cannot take it from you. Get it back, or delete it for everybody.',
-  moved_in: 'You moved it from another group while it could not be published, perhaps by mistake.',
+  moved:
+    'You moved it into another group’s folder, where you may not publish it. Get it back, or delete it here for everybody.',
+  moved_in:
+    'You moved it here from another group’s folder, perhaps by mistake. It could not be published here at that time.',
 };
 
 interface Props {

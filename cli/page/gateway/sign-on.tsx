@@ -156,7 +156,8 @@ function AccountForm({ pending, redeemed }: { pending: PendingSignOn; redeemed: 
       <>
         <h1>{TITLES.other}</h1>
         <p>
-          {signedOn} That person has the account {redeemed.user_id} here{ownId !== null && `, and not ${ownId}`}.
+          {signedOn} That sign-on belongs to the account {redeemed.user_id}
+          {ownId !== null && `, not to ${ownId}`}.
         </p>
         <Button text={`Continue as ${redeemed.user_id}`} class="quiet-button wide" onClick={choose('linked')} />
       </>

@@ -104,7 +104,7 @@ function AddDialog({ groupId, isOwner, memberIds, onAdded, onClose }: AddProps &
       <SourceGroupSelect value={from} onChange={setFrom} except={groupId} follows={following !== false} />
       {mayFollow && (
         <Checkbox
-          text={`Follow ${groupName(from)}: its people also join later, and leave when they leave it`}
+          text={`Follow ${groupName(from)}: keep adding and removing people as they join and leave that group`}
           checked={follows}
           onChange={setFollows}
         />

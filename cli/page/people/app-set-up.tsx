@@ -128,8 +128,8 @@ function SetUpForm() {
       </p>
       {hasApp && !isBusy && setUp.value?.isUnconfirmed && (
         <p>
-          Your last try may have worked. If you have no old code that is accepted, enter the new entry’s next code in
-          both fields.
+          Your last try may have worked, so the new entry may have replaced the old one already. If the old app’s code
+          is refused, enter the new entry’s next code in both fields.
         </p>
       )}
       <CodeField text={`Code that the ${hasApp ? 'new ' : ''}app shows`} value={code} onInput={setCode} isNumeric />

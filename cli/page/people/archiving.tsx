@@ -32,7 +32,7 @@ export function archivingWords(groupId: Id, on: boolean): Record<'action' | 'eff
 /** Returns what archiving would strand, from its refusal. Any other error is thrown again. */
 export function strandedText(error: unknown): string {
   if (!(error instanceof RequestError) || error.code !== 'NEEDS_ATTENTION') throw error;
-  return `${error.message}. If you archive it now, these files depend on members’ computers.`;
+  return `${error.message}. If you archive the group now, these files are available only from members’ computers.`;
 }
 
 /** Archives or reopens a group after a confirmation, and after a second one if the server lacks files. */

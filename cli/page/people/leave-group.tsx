@@ -47,8 +47,9 @@ function LeaveDialog({ groupId, isOwner, group, onClose }: LeaveProps & { readon
           <Loading problem={problem} />
         ) : (
           <p>
-            {groupName(groupId)} needs a new owner first, and a reader or a guest does not become one unasked. Choose
-            Manage beside a member to hand the group over, or remove the others to end it.
+            {groupName(groupId)} needs a new owner before you leave, and a reader or a guest never becomes the owner
+            automatically. To hand the group over, choose Manage beside a member. To end the group, first remove
+            everybody else.
           </p>
         )}
         <footer>

@@ -95,7 +95,9 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       {member.via && (
         <>
           <p>
-            {name} is here {throughText(member.via, groupName)}, and is removed on leaving it. A direct member stays.
+            {name} is here {throughText(member.via, groupName)}, and is removed from this group after leaving{' '}
+            {member.via.length === 1 ? 'that department' : 'all of those departments'}. To let {name} stay in that case,
+            make them a direct member.
           </p>
           <footer>
             <QuietButton text="Make direct" onClick={keep} />
@@ -105,7 +107,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       <p>
         If you remove {name}, the group loses the files that only they have. Their links in this group stop working.
         {codes > 0 &&
-          ` ${plural(codes, 'invitation')} can still be used afterwards, under another name, unless the removal ends ${codes === 1 ? 'it' : 'them'} because ${name} joined that way. Revoke any that ${name} may have seen.`}
+          ` This group has ${plural(codes, 'open invitation')}. The removal ends only an invitation that ${name} has used. With any other, ${name} could join again under a new name. Revoke any that ${name} may have seen.`}
       </p>
       <LastCopies groupId={groupId} userId={user_id}>
         <footer>

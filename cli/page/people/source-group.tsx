@@ -26,7 +26,8 @@ export function SourceGroupSelect({ value, onChange, except, follows = false }: 
       />
       {value !== null && (
         <p class="quiet">
-          Its readers stay readers. Its guests{follows ? '' : ', and suspended or lapsed accounts,'} are left out.
+          That group’s readers become readers here too. Its guests{follows ? '' : ', and suspended or lapsed accounts,'}{' '}
+          are left out.
         </p>
       )}
     </>

@@ -91,7 +91,7 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
           )}
           {about?.was_stored && (
             <p>
-              The server still has an old copy, which keeps even what you delete for good.{' '}
+              The server still has an old copy of this group. Files that you delete for good stay in that copy.{' '}
               <ConfirmButton
                 action="Delete"
                 of="the server’s old copy"

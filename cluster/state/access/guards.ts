@@ -164,6 +164,11 @@ export function requireManagedMember(group: Group, manager: User, userId: string
   );
 }
 
+/** Names whom a refused member can ask: this user or the group's owner, who may be the same person. */
+export function userOrOwner(userId: string, { owner }: Group): string {
+  return userId === owner.id ? userId : `${userId} or ${owner.id}`;
+}
+
 export function requireOwner(group: Group, user: User): void {
   if (group.owner === user) return;
   throw new MtError('NOT_OWNER', `Only the owner of ${group.id} can do this`, `Ask its owner, ${group.owner.id}.`);

@@ -5,7 +5,7 @@ import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { isGroupManager } from '../access/guards.ts';
+import { isGroupManager, userOrOwner } from '../access/guards.ts';
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
 import { hasOldRules } from '../base/limits.ts';
@@ -372,5 +372,5 @@ export function requirePublisher(file: File, { user }: Daemon, todo: string, oth
   const message = `Only the publisher of "${name}" and the owner and admins of ${group.id} can ${todo}`;
   if (otherwise === STOP_SHARING)
     throw fileRefusal('FORBIDDEN', withCause(message, 'not_publisher', { group: group.id, file: name }));
-  throw new MtError('FORBIDDEN', message, otherwise ?? `Ask ${publisher.id} or ${group.owner.id} to ${todo}.`);
+  throw new MtError('FORBIDDEN', message, otherwise ?? `Ask ${userOrOwner(publisher.id, group)} to ${todo}.`);
 }

@@ -30,7 +30,8 @@ const REASONS = {
     message: 'It has left the folder, and stays in the version archive until another computer confirms its copy again',
   },
   earlier: {
-    message: 'It has left the folder. The group has a newer version or none, so this one stays in the version archive for undo',
+    message:
+      'It has left the folder. The group has a newer version or none, so this one stays in the version archive for undo',
   },
 } as const;
 

@@ -647,11 +647,11 @@ async function requireNoFilesElsewhere(record: FolderRecord, typed: string): Pro
   if (!hasFilesApartFrom(path, await realpath(typed).catch(() => typed), record)) return;
   throw new MtError(
     'INVALID_ARGUMENT',
-    `The files of ${groupId} are kept in ${path} already`,
+    `${groupId} already has a folder on this computer: ${path}`,
     withCommand(
-      'Sync that one: ',
+      'To sync that folder: ',
       `mt sync ${groupId} ${shellWord(path)}`,
-      `. Or move them first: mt keep ${groupId} ${shellWord(typed)}`,
+      `. To move it to the new directory: mt keep ${groupId} ${shellWord(typed)}`,
     ),
   );
 }

@@ -29,7 +29,11 @@ export function acmeArgumentsOf(settings: Settings<keyof typeof GATEWAY_OPTIONS>
   const directory = settings.read('acme-directory', parseDirectory) ?? ACME_DIRECTORY_DEFAULT;
   if (directory === ACME_DIRECTORY_DEFAULT && urlReachability(`https://${domain}`) === 'private') {
     const advice = `On a local network, use this instead of --domain: --url https://${domain}:8443`;
-    throw new MtError('INVALID_ARGUMENT', `Let's Encrypt certifies only public names, and ${domain} is none`, advice);
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `Let's Encrypt certifies only public names, and ${domain} is not public`,
+      advice,
+    );
   }
   return { domain, directory, email: settings.read('email', parseEmail), hasAgreed: settings.isOn('agree-tos') };
 }

@@ -170,7 +170,11 @@ function pathError(path: string, cause: NodeJS.ErrnoException): MtError {
   switch (cause.code) {
     case 'ENOENT':
     case 'ENOTDIR':
-      return new MtError('PATH_NOT_FOUND', `The file ${path} does not exist`);
+      return new MtError(
+        'PATH_NOT_FOUND',
+        `The file ${path} does not exist`,
+        'Check the path. A name with spaces needs quotes.',
+      );
     case 'EACCES':
     case 'EPERM':
       return new MtError('PERMISSION', `You are not allowed to read ${path}`);

@@ -51,6 +51,7 @@ test('a missing or wrong action, flag or argument exits with 2 and a suggestion'
     ['offsite statsu', 'offsite has no action "statsu"', /^Did you mean: mt offsite status$/],
     ['desktop deinstall', 'desktop has no action "deinstall"', /^Choose one of/],
     ['server status --domain x', 'server status has no flag "--domain"', /^Give it to: mt server start$/],
+    ['change_role lab bob editor', 'change_role does not take "editor"', /^Choose one of: reader, member, admin$/],
     ['server backup', 'server backup needs <file>', /mt help server backup$/],
     ['offsite forget', 'offsite forget needs --before', /mt help offsite forget$/],
     ['help server statu', 'help server has no action "statu"', /^Did you mean: mt help server status$/],

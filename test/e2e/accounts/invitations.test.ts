@@ -187,7 +187,7 @@ test(
     const brief = await alice.ok<Invited>('invite', 'lab', '--days', '0.0000001');
     await refuses(out, brief.code);
     const revoked = await alice.ok<Invited>('invite', 'lab');
-    assert.match((await bob.fails('INVALID_INVITATION', 'join', 'bob')).suggestion!, 'your name follows it');
+    assert.match((await bob.fails('INVALID_INVITATION', 'join', 'bob')).suggestion!, 'put it after the code');
     await bob.fails('INVALID_INVITATION', 'revoke_invitation', revoked.invitation_id);
     await alice.ok('revoke_invitation', revoked.invitation_id);
     await refuses(out, revoked.code);

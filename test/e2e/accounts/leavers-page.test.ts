@@ -80,7 +80,7 @@ testOrSkip(
     await see('bob becomes its owner');
     await inspect('next-owner');
     await users('remove', 'Bob', '--yes');
-    await see('needs a new owner first');
+    await see('needs a new owner before you leave');
     await inspect('only-reader');
     await click('Go back');
     await Zoe.fails('NEEDS_ATTENTION', 'leave_group', 'lab');

@@ -117,7 +117,7 @@ runSideBySide('paths and the optional group', [
       ]) {
         await inside.fails('USAGE', ...words);
       }
-      assert.match(await outside.fails('USAGE', 'wait'), 'or run it in its folder');
+      assert.match(await outside.fails('USAGE', 'wait'), 'or run the command inside');
       assert.match(await outside.ok('lock', a.path('plan.md')), 'locked plan.md');
     },
   },

@@ -499,12 +499,12 @@ atPage(
     const board = await new Folder(a.member, 'board').sync();
     await settle(board);
     renameSync(a.path('plan.txt'), board.path('plan.txt'));
-    await page.getByText('You moved it to another group').waitFor();
+    await page.getByText('You moved it into another group').waitFor();
     a.write(Object.fromEntries(Object.keys(MANY).map((path) => [path, 'edited'])));
     await page.getByRole('button', { name: 'Get the files back' }).waitFor();
     await inspectWidths(page, 'moved');
     await click(page, 'Get it back');
-    await page.getByText('You moved it to another group').waitFor({ state: 'detached' });
+    await page.getByText('You moved it into another group').waitFor({ state: 'detached' });
     safety.is((await a.status()).status, 'held');
     await a.ok('sync', '--confirm');
     await a.untilHas('plan.txt', 'plan');

@@ -116,7 +116,7 @@ testOrSkip(
     await inspect(page, 'invite');
     await click('Close');
     await click('Manage bob');
-    await see('1 invitation can still be used afterwards');
+    await see('This group has 1 open invitation');
     await inspect(page, 'manage');
     await click('Remove bob');
     await see('Removed bob');

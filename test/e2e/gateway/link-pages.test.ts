@@ -460,7 +460,7 @@ testCase("a purge names an item's version that stays, and takes it once that is 
   await page.getByText('Members can still read it in: version 1 of photos').waitFor();
   await inspectWidths(page, 'purge-item');
   await page.getByLabel('Delete those earlier versions too').check();
-  await page.getByText('With it go: version 1 of photos').waitFor();
+  await page.getByText('This also deletes: version 1 of photos').waitFor();
   await page.getByLabel('Your password').fill('pw-ann');
   await click(page, 'Delete for good');
   await page.getByText('Deleted photos/a.txt for good.').waitFor();

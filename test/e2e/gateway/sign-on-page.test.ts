@@ -265,7 +265,7 @@ async function linkAccount(firm: Firm, access: Access): Promise<Page> {
 
   // Colleagues use this browser at the provider: one who has an account here, and one who has none.
   await signOn(firm, page, 'Link my account', 'sub-1');
-  await forSafety(see(page, 'That person has the account carol here, and not bob'));
+  await forSafety(see(page, 'That sign-on belongs to the account carol, not to bob'));
   await inspectWidths(page, 'other-account');
   await signOn(firm, page, 'Sign on as somebody else', 'olga');
   await forSafety(see(page, 'olga@firm.test'));

@@ -327,7 +327,7 @@ onPhone("History's Undo restores a deleted directory, and a burst of deleted fil
   await member.upload(group_id, 'Notes/1', 'newer');
   await page.getByRole('button', { name: /^Undo: ann deleted 4 files in Notes/ }).click();
   await click(page, 'Undo');
-  await page.getByText('Restored 3 files in Notes. The others have been restored, replaced').waitFor();
+  await page.getByText('Restored 3 files in Notes. The other files were skipped').waitFor();
   await inspectWidths(page, 'undone');
   safety.is((await member.send(downloadPath(group_id, 'Notes/1'))).text, 'newer');
 });

@@ -5,7 +5,7 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { SnapshotEntry } from '../../../../codec/tracker/rewind-rpc.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
-import { isGroupManager, requireTreeRules } from '../../access/guards.ts';
+import { isGroupManager, requireTreeRules, userOrOwner } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
@@ -79,7 +79,7 @@ export const snapshotRules = {
     const isMaker = stamp.by === daemon.user.id && stamp.at >= daemon.user.createdAt;
     if (!isMaker && !isGroupManager(group, daemon.user)) {
       const message = `Only ${stamp.by}, who took the snapshot ${name}, and the owner and admins of ${group.id} can remove it`;
-      throw new MtError('FORBIDDEN', message, `Ask ${stamp.by} or ${group.owner.id}.`);
+      throw new MtError('FORBIDDEN', message, `Ask ${userOrOwner(stamp.by, group)}.`);
     }
     const { snapshots } = tree;
     state.records.delete(snapshot);

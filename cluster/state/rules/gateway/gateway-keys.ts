@@ -41,8 +41,8 @@ export function countsAsGateway({ gateway }: State, fingerprint: string): boolea
 /** Returns the gateway's URL. @param what needs one. @throws MtError FORBIDDEN if there is none. */
 export function requireGatewayUrl({ gateway }: State, what: 'A link' | 'An app password'): string {
   if (gateway.url !== null) return gateway.url;
-  const reason = withCause(`${what} needs a gateway, and the trackers know of none`, 'no_gateway');
-  throw new MtError('FORBIDDEN', reason, withCommand('Whoever runs the trackers starts one with: ', 'mt gateway'));
+  const reason = withCause(`${what} needs a gateway, and none is set up on this server`, 'no_gateway');
+  throw new MtError('FORBIDDEN', reason, withCommand('Ask whoever runs the server to start one: ', 'mt gateway'));
 }
 
 /** Builds the error for an upload through a gateway whose key is not registered. */

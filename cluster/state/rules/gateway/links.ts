@@ -19,7 +19,7 @@ import { DAY_MS } from '../../../../codec/time.ts';
 import { LINK_ID_LENGTH, type LinkMode, type SuspendedLinks } from '../../../../codec/tracker/link-api.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { countFailure, requireNotThrottled } from '../../access/attempts.ts';
-import { isGroupManager, mayCreateLink, requireManager } from '../../access/guards.ts';
+import { isGroupManager, mayCreateLink, requireManager, userOrOwner } from '../../access/guards.ts';
 import { isSuspended } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -347,7 +347,7 @@ function requireManagedLink(
   const { maker } = link.terms;
   if (maker === daemon.user || isGroupManager(group, daemon.user)) return link;
   const message = `Only ${maker.id}, who made this link, and the owner or an admin of ${groupId} can ${verb} it`;
-  throw new MtError('FORBIDDEN', message, `Ask ${maker.id} or ${group.owner.id}.`);
+  throw new MtError('FORBIDDEN', message, `Ask ${userOrOwner(maker.id, group)}.`);
 }
 
 /**

@@ -229,7 +229,10 @@ function requireRemovable(tx: Transaction, { group_id, user_id }: MemberParams):
   throw new MtError(
     'INVALID_ARGUMENT',
     'You own this group, so you cannot remove yourself',
-    withCommand('You can leave the group, and its oldest member then owns it: ', `mt leave_group ${group.id}`),
+    withCommand(
+      'You can leave the group, and the member who joined first then owns it: ',
+      `mt leave_group ${group.id}`,
+    ),
   );
 }
 

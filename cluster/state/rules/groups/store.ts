@@ -228,7 +228,7 @@ function requireCurrentProof({ id, epoch }: Group, provenAt: number | undefined)
 function requireTeam({ id, tree }: Group): void {
   if (tree?.team) return;
   const advice = withCommand("Any member's computer can keep its files: ", `mt keep ${id} <directory>`);
-  throw new MtError('INVALID_ARGUMENT', `The server stores only team groups, and ${id} is none`, advice);
+  throw new MtError('INVALID_ARGUMENT', `The server stores only team groups, and ${id} is not a team group`, advice);
 }
 
 /** Throws NEEDS_ATTENTION if the store has the only copy of a current file in these groups. */

@@ -293,7 +293,7 @@ test('a burst that was not read to its start says so', async () => {
   fill(ann, 'p', 2_100);
   const feed = feedOf();
   assert.equal(wordsOf(await feed.refresh()), ['ann published at least 2000 files in p/']);
-  assert.match(restoreWarningsOf((await feed.refresh()).lines[0]!).join(), 'may have begun before this line');
+  assert.match(restoreWarningsOf((await feed.refresh()).lines[0]!).join(), 'may have included earlier files');
   assert.equal(wordsOf(await feed.showOlder()), ['ann published 2100 files in p/']);
   assert.equal(restoreWarningsOf((await feed.refresh()).lines[0]!), []);
   fill(ann, 'p/more', 300);

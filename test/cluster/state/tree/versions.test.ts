@@ -32,6 +32,18 @@ function isKept(world: StateWorld): void {
   assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));
 }
 
+test('a refusal names the publisher and the owner, and names an owner who is the publisher once', () => {
+  const world = team();
+  ok(world.share('alice', 'g', 'own', 'two'));
+  ok(world.share('bob', 'g', 'other', 'three'));
+  const adviceFor = (file_name: string) => {
+    const { reply } = world.run('carol', 'remove_file', { group_id: 'g', file_name });
+    return reply.ok ? null : reply.error.suggestion;
+  };
+  assert.is(adviceFor('other'), 'Ask bob or alice to remove it.');
+  assert.is(adviceFor('own'), 'Ask alice to remove it.');
+});
+
 test('replacing a file makes a new version, and holders of the old one remain its sources', () => {
   const world = team();
   const applied = ok(world.replace('bob', 'g', 'f', 'two', 'one'));
@@ -145,7 +157,7 @@ test('the error for a missing version or a removed file suggests commands with i
       return (error as MtError).suggestion;
     }
   };
-  assert.is(advice(7), "See which there are: mt list_versions g 'a plan'");
+  assert.is(advice(7), "List its versions with: mt list_versions g 'a plan'");
   ok(world.run('alice', 'remove_file', file));
   assert.match(
     String(advice()),
