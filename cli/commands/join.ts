@@ -55,7 +55,7 @@ import { addAccount } from '../server/registration.ts';
 type Opened = ControlResult<'open_invitation'>;
 
 const CODE_UNUSED =
-  "You were logged in already, so the code was not used. If it is for an operator's app, run mt logout, and then this command again.";
+  "You were logged in already, so the code was not used. If you need the code to set up an operator's authenticator app, run mt logout, and then this command again.";
 const NAME_PROMPT = 'Your name here';
 const SCRIPT_ON_SERVER =
   'On the server, a script creates an account with mt trackerd users add <user_id>, and then runs mt login <user_id>. Both take --password-stdin.';
@@ -384,6 +384,6 @@ function expiredError(): MtError {
   return new MtError(
     'INVALID_INVITATION',
     'This invitation has expired or was used up',
-    'Ask for a new one: its maker runs mt invite. If you have an account already: mt login <user_id>',
+    'Ask its sender to make a new one with mt invite. If you have an account already: mt login <user_id>',
   );
 }

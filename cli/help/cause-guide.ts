@@ -16,7 +16,7 @@ const REPORTED_LATER = 'Leave the daemon running: it reports that as soon as a t
 
 // biome-ignore format: one row for each cause
 const OF_FOLDERS: Partial<Record<keyof typeof FOLDER_CAUSES, Entry>> = {
-  folder_taken: ['Another daemon has begun to sync or keep the group in this directory', 'End the folder here, or name another place: `mt sync GROUP DIRECTORY`'],
+  folder_taken: ['Another daemon has begun to sync or keep the group in this directory', 'Stop syncing or keeping it on this computer, or name another place: `mt sync GROUP DIRECTORY`'],
   folder_missing: ['The folder was moved, renamed or deleted, or its disk is not mounted. Nothing is deleted from the group', 'Mount the disk, or name the new place: `mt sync GROUP DIRECTORY`'],
   not_member: ['You have left <group>, or were removed from it', END_FOLDER],
   access_ended: ['You are a guest, and were removed from <group>, or it was deleted', END_FOLDER],

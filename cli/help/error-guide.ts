@@ -54,7 +54,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   INVALID_INVITATION: {
     means: 'This invitation code is not valid.',
     why: 'A part of the code is missing or mistyped, or the invitation has expired, was used as often as it may be, or was revoked. An invitation into a group also ends when its maker no longer owns the group.',
-    todo: 'Copy the whole code again, from `mt1` to its end. If that does not help, ask for a new one: its maker runs `mt invite`.',
+    todo: 'Copy the whole code again, from `mt1` to its end. If that does not help, ask its sender to make a new one with `mt invite`.',
   },
   BAD_CREDENTIALS: {
     means: 'The user name or the password is wrong.',

@@ -98,7 +98,7 @@ export function isServerCode({ id, secret }: Pick<Invitation, 'id' | 'secret'>):
 /** Rejects a server code where an invitation is required. @throws MtError INVALID_INVITATION */
 export function refuseServerCode(code: Pick<Invitation, 'id' | 'secret'>): void {
   if (!isServerCode(code)) return;
-  const message = 'This code is no invitation: it only tells the program where the server is';
+  const message = 'This code is not an invitation: it only tells the program where the server is';
   throw new MtError('INVALID_INVITATION', message, 'Log in with your name and password.');
 }
 

@@ -74,7 +74,7 @@ export function followWarnings(plan: FollowPlan, key: FollowingKey, name: Namer 
   const lines = [`The owner and admins of ${from} will decide who reads ${group}.`, ...followLines(plan, key, name)];
   const invitations = plan.open_invitations.map(({ invitation_id, user_id }) => `${invitation_id} (by ${user_id})`);
   if (invitations.length > 0)
-    lines.push(`These invitations to ${from} will admit to ${group} too: ${someOf(invitations)}.`);
+    lines.push(`These invitations to ${from} will also let people into ${group}: ${someOf(invitations)}.`);
   if (!plan.is_stored)
     lines.push(`The server does not store ${group} now, so it can lose files when somebody leaves ${from}.`);
   return lines;

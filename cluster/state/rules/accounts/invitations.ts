@@ -145,7 +145,7 @@ export function requireInvitation(state: State, id: string, secretHash: string):
     'INVALID_INVITATION',
     withCause('This invitation does not exist or has ended', 'ask_for_invitation'),
     withCommand(
-      'Ask for a new one: its maker runs ',
+      'Ask its sender to make a new one with ',
       'mt invite',
       '. If you are a member already, you need none: mt list_groups',
     ),
@@ -164,7 +164,7 @@ export function requireUsableInvitation(state: State, invitation: Invitation, no
   throw new MtError(
     'INVALID_INVITATION',
     withCause(usesLeft > 0 ? 'This invitation has expired' : 'This invitation was used up', 'ask_for_invitation'),
-    withCommand('Ask for a new one: its maker runs ', 'mt invite', '.'),
+    withCommand('Ask its sender to make a new one with ', 'mt invite', '.'),
   );
 }
 
