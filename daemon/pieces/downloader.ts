@@ -157,6 +157,9 @@ export class Downloader {
     this.timings.hasContent = true;
     if (!claim.kept || !this.wantsBlock(id, claim)) {
       this.bytesUseless += claim.size;
+      // The block has taken a buffer for a piece that was released meanwhile.
+      const isAbandoned = claim.kept && this.core.table.needed.has(claim.piece) && !this.assemblies.has(claim.piece);
+      if (isAbandoned) this.core.act({ type: 'discard', piece: claim.piece });
       return;
     }
     const assembly = this.assemblies.get(claim.piece)!;
@@ -383,7 +386,9 @@ export class Downloader {
     this.core.table.setNeeded(piece, true);
     this.core.notifier.notify('want', piece);
     if (assembly.isEmpty) {
-      this.assemblies.delete(piece);
+      // A first block may have taken a buffer. After a cancellation, that block may still arrive and count.
+      if (sendsCancel) this.assemblies.delete(piece);
+      else this.discard(assembly);
       return;
     }
     this.orphans.add(assembly);

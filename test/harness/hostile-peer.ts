@@ -17,14 +17,15 @@ import {
 } from '../../codec/peer/peer-messages.ts';
 import { FrameParser } from '../../codec/wire/frames.ts';
 import { Member } from './hostile-member.ts';
-import { bombFrame } from './zblocks.ts';
+import { bombFrame, withdrawnBlockFrames } from './zblocks.ts';
 
 /**
  * What it does to whoever accepts an offer. `serve`: sends the block, altered. `stall`: keeps alive for ever and sends
  * no byte. `withdraw`: has nothing of what its bitfield says. `choke`: says that it has all, and never offers.
  * `trickle`: a byte now and then. `bomb`: a compressed frame that expands far beyond its declared size.
+ * `churn`: offers the piece again, sends it compressed, and withdraws it before its last byte.
  */
-export type Behaviour = 'serve' | 'stall' | 'withdraw' | 'choke' | 'trickle' | 'bomb';
+export type Behaviour = 'serve' | 'stall' | 'withdraw' | 'choke' | 'trickle' | 'bomb' | 'churn';
 
 /** What it serves, and how it changes a block on its way out. */
 export interface Lie {
@@ -156,6 +157,8 @@ export class HostilePeer {
         return this.#trickle(socket, lie, piece);
       case 'bomb':
         return void socket.write(bombFrame({ piece, offset: 0, size: Math.min(BLOCK_SIZE, lie.manifest.pieceSize) }));
+      case 'churn':
+        return void socket.write(withdrawnBlockFrames(piece, Math.min(BLOCK_SIZE, lie.manifest.pieceSize)));
       default:
         return;
     }

@@ -1,6 +1,11 @@
 // Compressed frames as a hostile peer would build them, and content that compresses as a table of measurements does.
 import { writeZblockFrame, ZBLOCK_FRAME_HEADER_SIZE } from '../../codec/peer/compressed-block.ts';
-import type { BlockHeader } from '../../codec/peer/peer-messages.ts';
+import {
+  BLOCK_FRAME_HEADER_SIZE,
+  type BlockHeader,
+  encodePeerFrame,
+  writeBlockFrameHeader,
+} from '../../codec/peer/peer-messages.ts';
 
 /** RFC 8878 §3.1.1.2.3: the most content of one zstd block. */
 const ZSTD_BLOCK_SIZE = 128 * 1024;
@@ -29,6 +34,19 @@ export function zstdOfZeros(sizeBytes: number, { windowLog = 17 } = {}): Buffer 
 /** Returns a frame that declares `block`, and expands to 64 MiB. */
 export function bombFrame(block: BlockHeader): Buffer {
   return zblockFrame(block, zstdOfZeros(64 * 2 ** 20));
+}
+
+/** Returns frames that offer a piece, expand to its first block but one byte, withdraw it, and send that byte. */
+export function withdrawnBlockFrames(piece: number, blockSize: number): Buffer {
+  const size = blockSize - 1;
+  const lastByte = Buffer.alloc(BLOCK_FRAME_HEADER_SIZE + 1);
+  writeBlockFrameHeader(lastByte, { piece, offset: size, size: 1 });
+  return Buffer.concat([
+    encodePeerFrame('offer', [piece, false]),
+    zblockFrame({ piece, offset: 0, size }, zstdOfZeros(size)),
+    encodePeerFrame('withdraw', [piece]),
+    lastByte,
+  ]);
 }
 
 /** Returns rows of text that shrink about four times. Different values of `firstRow` give different contents. */

@@ -309,10 +309,16 @@ test('a block that was not kept does not count', () => {
   assert.is(scene.transfer.stats().bytesUseless, BLOCK_SIZE);
 });
 
-test('a withdrawn piece is fetched elsewhere', () => {
+test('a block that was stored for a piece that nobody is sending any more frees its buffer', () => {
+  const scene = picture({ have: '..', peers: ['##'] });
+  const block = { piece: 0, offset: 0, size: BLOCK_SIZE };
+  assert.equal(scene.on({ type: 'block', neighbour: 1, ...block, kept: true }), ['discard 0']);
+});
+
+test('a withdrawn piece frees its buffer, and is fetched elsewhere', () => {
   const scene = picture({ have: '..', peers: ['##', '##'] });
   scene.hears(1, offer(0));
-  assert.equal(scene.hears(1, withdraw(0)), []);
+  assert.equal(scene.hears(1, withdraw(0)), ['discard 0']);
   assert.equal(scene.hears(2, offer(0)), ['→2 accept 0']);
 });
 

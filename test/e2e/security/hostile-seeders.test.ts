@@ -28,6 +28,7 @@ const LIES: Record<string, Pick<Lie, 'behaviour' | 'says'>> = {
   'has nothing of what its bitfield says': { behaviour: 'withdraw' },
   'sends a byte now and then': { behaviour: 'trickle' },
   'sends a zstd bomb': { behaviour: 'bomb' },
+  'keeps withdrawing compressed content': { behaviour: 'churn' },
   'announces piece 10^9': {
     says: [encodePeerFrame('bitfield', [new Uint8Array(12)]), billion('have', [1_000_000_000])],
   },

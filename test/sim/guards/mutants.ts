@@ -1396,6 +1396,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [COMPRESSED, 'differs from its declared size'],
   },
   {
+    name: 'zstd: withdrawn content expands without a bound',
+    file: 'daemon/network/peer/swarm/swarm.ts',
+    find: 'kept && !this.#expansion.admits(',
+    replace: 'false && !this.#expansion.admits(',
+    test: ['daemon/network/peer/swarm/withdrawn-content', 'keeps withdrawing compressed content'],
+  },
+  {
     name: "a manifest's hash is ignored",
     file: 'daemon/transfers/fetch/locating.ts',
     find: 'Buffer.compare(manifestHash(manifest), located.file.manifest_hash)',

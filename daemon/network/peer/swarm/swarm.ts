@@ -18,6 +18,7 @@ import type { ConnectionOwner, ContentCount, PeerConnection } from '../connectio
 import type { ExtensionFrame } from '../connection/peer-messages.ts';
 import type { SocketReader } from '../connection/socket-reader.ts';
 import { DeltaServer } from './delta-server.ts';
+import { ExpansionBudget } from './expansion-budget.ts';
 import { LoopMeter } from './loop-meter.ts';
 import { PieceReceiver } from './piece-receiver.ts';
 import type { SwarmResources } from './resources.ts';
@@ -100,6 +101,7 @@ export class Swarm implements ConnectionOwner {
   readonly #uploadedFarOnWire = new RateMeter();
   readonly #loopMeter = new LoopMeter();
   readonly #budget: DownloadBudget;
+  readonly #expansion: ExpansionBudget;
   #rateReportedAtMs = 0;
   #heldReportedAtMs = 0;
   #isStepping = false;
@@ -115,6 +117,7 @@ export class Swarm implements ConnectionOwner {
     this.#deltaServer = new DeltaServer(options.file);
 
     const { manifest } = options.file.content;
+    this.#expansion = new ExpansionBudget(manifest.pieceSize);
     this.#transfer = new Transfer({
       sizeBytes: manifest.size,
       pieceSizeBytes: manifest.pieceSize,
@@ -153,7 +156,10 @@ export class Swarm implements ConnectionOwner {
           const neighbour = this.#byKey.get(connection.neighbourKey);
           if (neighbour?.download === connection) this.step({ type: 'block', neighbour: neighbour.id, ...claim, kept });
         },
-        onDiskError: (error) => options.events.onDiskError?.(error),
+        onDiskError: (error) => {
+          this.#expansion.reset();
+          options.events.onDiskError?.(error);
+        },
       });
     this.#schedule();
   }
@@ -261,7 +267,11 @@ export class Swarm implements ConnectionOwner {
   }
 
   onBlockEnd(connection: PeerConnection, header: BlockHeader, kept: boolean, socketReader: SocketReader): void {
-    if (this.#of(connection)) this.pieceReceiver?.onFrameEnd(connection, header, kept, socketReader);
+    const neighbour = this.#of(connection);
+    if (!neighbour) return;
+    const counts = { plainBytes: header.size, verifiedBytes: this.stats.bytesVerified };
+    if (kept && !this.#expansion.admits(neighbour.fingerprint, counts)) return this.#ban(neighbour.id, 'protocol');
+    this.pieceReceiver?.onFrameEnd(connection, header, kept, socketReader);
   }
 
   get isContentLimited(): boolean {
@@ -278,6 +288,7 @@ export class Swarm implements ConnectionOwner {
     this.wireMeter.add(wireBytes, nowMs);
     this.#options.downMeter.add(wireBytes, nowMs);
     this.#budget.charge(connection, wireBytes);
+    this.#expansion.onWire(neighbour.fingerprint, wireBytes);
     if (nowMs - neighbour.aliveReportedAtMs < ALIVE_REPORT_MS) return;
     neighbour.aliveReportedAtMs = nowMs;
     this.#options.tally?.noteReceived(neighbour.userId, neighbour.unreportedBytes);
