@@ -1,10 +1,11 @@
 // Keeps the control socket available after the operating system's logout removes XDG_RUNTIME_DIR. The socket is
 // recreated when that directory returns. Meanwhile, the default daemon has a second socket in its data directory.
-import { existsSync } from 'node:fs';
+import { existsSync, type FSWatcher, watch } from 'node:fs';
 import type { Server } from 'node:net';
-import { sep } from 'node:path';
+import { dirname, sep } from 'node:path';
 import type { Logger } from 'pino';
 import { toMtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import {
   dataDirSocket,
   defaultPeerDir,
@@ -13,7 +14,7 @@ import {
   runtimeSocket,
 } from '../../../codec/system/base/default-paths.ts';
 import { HAS_PIPES } from '../../../codec/system/network/pipes.ts';
-import { everyWhileBusy } from '../../base/system/ticks.ts';
+import { everyWhileBusy, resumeChecks } from '../../base/system/ticks.ts';
 import { listenInPrivateDirectory } from './listen.ts';
 
 const CHECK_MS = 1_000;
@@ -36,7 +37,7 @@ export function isLoggedOut(socket: string, env: NodeJS.ProcessEnv): boolean {
 }
 
 /**
- * Binds the fallback socket, and periodically rebinds the main socket if it has disappeared.
+ * Binds the fallback socket, and rebinds the main socket within a second of its disappearance.
  * @returns a function that stops the checks. The caller closes the servers.
  */
 export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, log: Logger): Promise<() => void> {
@@ -55,16 +56,34 @@ export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, lo
   };
   if (socket === runtimeSocket(env) && dataDir === defaultPeerDir(env)) await listen(second, dataDirSocket(env));
 
+  /** Reports the socket's removal, so that the checks can rest. Null if the system provides no such events. */
+  let watcher: FSWatcher | null = null;
+  const unwatch = (): void => {
+    watcher?.close();
+    watcher = null;
+  };
+  const watchSocket = (): void => {
+    unwatch();
+    watcher = orNull(() => watch(dirname(socket), { persistent: false }, resumeChecks).on('error', unwatch));
+  };
+  watchSocket();
+
   let isChecking = false;
   const check = async (): Promise<void> => {
     if (isChecking) return;
     isChecking = true;
     // Closing unlinks the path, so it must happen before a new socket is bound there.
     if (main.listening && !existsSync(socket)) main.close();
-    if (!main.listening && existsSync(runtime)) await listen(main, socket);
+    if (!main.listening && existsSync(runtime)) {
+      await listen(main, socket);
+      watchSocket();
+    }
     isChecking = false;
   };
-  // Only the next login is urgent, and by then the socket is known to be gone.
-  const isInPlace = (): boolean => main.listening && existsSync(socket);
-  return everyWhileBusy(CHECK_MS, () => void check(), isInPlace).stop;
+  const isInPlace = (): boolean => watcher !== null && main.listening && existsSync(socket);
+  const ticker = everyWhileBusy(CHECK_MS, () => void check(), isInPlace);
+  return () => {
+    ticker.stop();
+    unwatch();
+  };
 }

@@ -153,6 +153,7 @@ export class Engine {
   get isQuiet(): boolean {
     const { failure, trackerError, settings, disk, trackers, db } = this.#workspace;
     if (failure || trackerError || this.isBusy || this.isMoving || this.#maintenance.hasWorkSoon) return false;
+    if (this.#maintenance.isScanNear) return false;
     if (settings.isStore || isKeeper(settings.record) || disk.events === 'none' || disk.events === 'coarse')
       return false;
     return trackers.epoch() === db.progress.epoch && this.#loop.isQuiet;

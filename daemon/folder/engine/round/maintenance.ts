@@ -88,6 +88,11 @@ export class Maintenance {
     return this.#problemCount > 0 || this.#isPolling || isCollecting;
   }
 
+  /** Whether the safety scan is due before a quiet folder's next tick. */
+  get isScanNear(): boolean {
+    return this.#scanAtMs <= this.#workspace.clock.monotonicMs() + ROOT_CHECK_MS;
+  }
+
   isDue(): boolean {
     const nowMs = this.#workspace.clock.monotonicMs();
     const isRetryDue = this.#problemCount > 0 && Object.values(this.#retryAtMs).some((atMs) => atMs <= nowMs);

@@ -117,8 +117,11 @@ export class PortMapping {
       } catch (error) {
         if (!signal.aborted) this.#problem = (error as Error).message;
         if (this.#isElsewhere && !signal.aborted) this.#granted = null;
+        // The mapping that could not be renewed will end without an event.
+        if (this.address) setTimeout(resumeChecks, this.#granted!.endsAtMs - performance.now()).unref();
       }
       if (!signal.aborted) this.#isElsewhere = false;
+      resumeChecks();
       await sleep(againMs, null, { signal, ref: false }).catch(() => {});
       this.#wake = new AbortController();
     }
@@ -138,7 +141,6 @@ export class PortMapping {
     const ttlMs = Math.min(response.readUInt32BE(12), TTL_S) * 1_000;
     if (outside === 0 || ttlMs === 0) throw new Error('the router granted nothing');
     this.#granted = { address: { host: host.join('.'), port: outside }, port, endsAtMs: performance.now() + ttlMs };
-    resumeChecks();
     return ttlMs;
   }
 

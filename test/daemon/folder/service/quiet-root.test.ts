@@ -4,7 +4,9 @@ import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { areChangesReported, followAddressChanges } from '../../../../codec/system/network/interfaces.ts';
+import { HOUR_MS } from '../../../../codec/time.ts';
 import { IDLE_TICK_MS, resumeChecks, speedUpSchedules, timerDelayMs } from '../../../../daemon/base/system/ticks.ts';
+import { Maintenance } from '../../../../daemon/folder/engine/round/maintenance.ts';
 import { markerPath } from '../../../../daemon/folder/rules/ignore.ts';
 import { privateRecordPath } from '../../../../daemon/folder/rules/private-record.ts';
 import type { Folder } from '../../../../daemon/folder/service/folder.ts';
@@ -85,6 +87,24 @@ test('a changed marker or record of private paths ends the quiet until a round h
     change();
     assert.equal([folder.quietRoot.confirm(), folder.quietRoot.confirm()], [false, false]);
   }
+});
+
+test('the quiet ends shortly before the safety scan, so that the slower ticks do not delay it', async () => {
+  await untilQuiet();
+  const scans = mock.getter(Maintenance.prototype, 'isScanNear');
+  folder.quietRoot.confirm();
+  const maintenance = scans.mock.calls[0]!.this as Maintenance;
+  assert.is(folder.engine.isQuiet, true);
+
+  // Other periodic work must not explain the result.
+  mock.getter(Maintenance.prototype, 'hasWorkSoon', () => false);
+  let nowMs = performance.now();
+  const clock = mock.method(performance, 'now', () => nowMs);
+  const endMs = nowMs + timerDelayMs(2 * HOUR_MS);
+  while (folder.engine.isQuiet && nowMs < endMs) nowMs += timerDelayMs(3 * IDLE_TICK_MS);
+  const outcome = { isQuiet: folder.engine.isQuiet, isScanNear: maintenance.isScanNear };
+  clock.mock.restore();
+  assert.equal(outcome, { isQuiet: false, isScanNear: true });
 });
 
 test('a root that disappears without an event is noticed, and so is its return', async () => {
