@@ -3,14 +3,14 @@
 //
 //   closed ──▶ locating ──▶ batched ──▶ queued ──▶ admitted ──▶ closed, or parked and then locating
 //
-// Only small bulk downloads are batched. A few downloads without a source stay open, and notice a seeder at once. All
-// others are parked: they are closed, and take turns to query the trackers.
+// Small downloads are batched if they are bulk, or part of a series. A few downloads without a source stay open, and
+// notice a seeder at once. All others are parked: they are closed, and take turns to query the trackers.
 
 import { backoffMs } from '../../codec/backoff.ts';
 import { hasCause } from '../../codec/causes/causes.ts';
 import type { Reason } from '../../codec/errors.ts';
 import type { Activity } from './activity.ts';
-import { FEW_FILES_MAX, type FetchQueue, type Job, type Want } from './queue.ts';
+import { FEW_FILES_MAX, type FetchQueue, type Job, type Priority, type Want } from './queue.ts';
 
 /** The downloads that stay open without a slot: those without a source or halted by an error, and those that finish. */
 const OPEN_MAX = { idle: 8, finishing: 16 };
@@ -23,6 +23,8 @@ export interface Finding<Stall> {
   readonly hasPeer: boolean;
   /** Why they list no source, or null. */
   readonly aloneReason: Stall | null;
+  /** It follows many other downloads, so a connection for batches will serve more than one file. */
+  readonly isInSeries?: boolean;
   fitsBatch(): boolean;
 }
 
@@ -32,7 +34,7 @@ export interface Applicant<Stall> {
   /** Queries the trackers. @returns null if they did not respond. */
   locate(): Promise<Finding<Stall> | null>;
   /** Has a batch fill the part file. @returns the function that withdraws it. */
-  joinBatch(onEnd: (isFilled: boolean) => void): () => void;
+  joinBatch(onEnd: (isFilled: boolean) => void, priority: Priority): () => void;
   /** Makes the download call `request` again. */
   wake(): void;
 }
@@ -197,17 +199,22 @@ export class Admission<Stall extends Reason = Reason> {
     // Even without a source it opens once, because this computer may have the content.
     if (this.aloneReason && this.stall) this.park(this.aloneReason);
     else if (this.aloneReason) this.#enqueue('alone');
-    else if (this.isBulk && finding?.fitsBatch()) this.#joinBatch();
+    else if ((this.isBulk || finding?.isInSeries) && finding?.fitsBatch()) this.#joinBatch();
     else this.#enqueue('swarm');
   }
 
   #joinBatch(): void {
     this.stage = 'batched';
-    this.#withdraw = this.#applicant.joinBatch((isFilled) => {
+    const onEnd = (isFilled: boolean): void => {
       if (isFilled) this.onSource();
       this.#enqueue(isFilled ? 'filled' : 'swarm');
       if (this.stage === 'admitted') this.#applicant.wake();
-    });
+    };
+    this.#withdraw = this.#applicant.joinBatch(onEnd, this.#priority);
+  }
+
+  get #priority(): Priority {
+    return this.isBulk ? 'bulk' : 'interactive';
   }
 
   /** Requests a turn. Each kind has its own lane, so that quick work does not wait for a long transfer. */
@@ -217,7 +224,7 @@ export class Admission<Stall extends Reason = Reason> {
     if (!this.isBulk) this.#all.interactive.add(this);
     let hasWaited = false;
     this.#wait('queued', {
-      priority: this.isBulk ? 'bulk' : 'interactive',
+      priority: this.#priority,
       lane: `${lane} ${isPaced ? Math.ceil(Math.log2(sizeBytes / UNPACED_BYTES_MAX) / 3) : kind}`,
       pace: isPaced ? 'paced' : 'free',
       sizeBytes,

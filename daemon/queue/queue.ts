@@ -96,6 +96,11 @@ export class FetchQueue {
     this.#dispatch();
   }
 
+  /** Whether a job that no person waits for holds a slot. */
+  get hasBackgroundJob(): boolean {
+    return this.#slots.small + this.#slots.bulk > 0;
+  }
+
   /** Withdraws a want. @returns false if it was not waiting. */
   remove(want: Want): boolean {
     const lane = this.#laneOf.get(want);

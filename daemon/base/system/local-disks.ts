@@ -28,6 +28,11 @@ export async function isOnLocalFileSystem(path: string): Promise<boolean> {
   return (await isOnSystemVolume(path)) || (await hasTypeIn(OWN, path));
 }
 
+/** Reports whether the path is on one of Linux's own file systems, which refuse no character in a name. */
+export function acceptsAnyCharacter(path: string): Promise<boolean> {
+  return hasTypeIn(OWN, path);
+}
+
 /**
  * Reports whether the file system may assign new inode numbers when it is remounted. Returns false if its type cannot
  * be read.

@@ -445,6 +445,7 @@ export class Download {
     recorded.catch(() => {});
     if (open) serving.becomeShare(this.record, open.swarm, share);
     this.state.change({ phase: 'complete' });
+    this.#context.scheduler.onComplete(this.record);
     if (open) this.#flushing = this.#flush(open, recorded);
     else this.#then(() => this.#flushLate());
     this.events.emit('end', { warning: await this.state.awaitShareRecorded(recorded) });

@@ -2,7 +2,7 @@
 // only fills the part file. The download then verifies and finishes it, or joins the swarm if nothing came.
 
 import { constants } from 'node:fs';
-import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { PIECE_SIZE_MIN, SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { openWithoutSymlinks } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -11,6 +11,7 @@ import type { Fetches, Receiver, Wanted } from '../../network/flow/folder-ports.
 import type { DataPlanePorts, LocatedFile } from '../../network/flow/ports.ts';
 import type { SourceTally } from '../../network/flow/source-tally.ts';
 import { Admission, Admissions, type Finding } from '../../queue/admission.ts';
+import type { Priority } from '../../queue/queue.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import { hasPeers } from '../fetch/locating.ts';
 import { nobodyOnline, type StallReason } from '../fetch/reasons.ts';
@@ -18,6 +19,11 @@ import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import { versionRef } from './record.ts';
 
 const LOCATE_MS_MAX = 3_000;
+/**
+ * A program that downloads one file after another makes a series: this many downloads of one group, each complete soon
+ * after the last. Its further files of one piece share a connection for batches, which saves each a handshake.
+ */
+export const SERIES = { lengthMin: 16, gapMsMax: 2_000 };
 
 interface Scheduled {
   readonly tally: SourceTally;
@@ -37,6 +43,8 @@ export class Scheduler extends Admissions {
   readonly #fetches: Fetches;
   /** By lane. */
   readonly #receivers = new Map<string, Receiver<Batched>>();
+  /** The latest downloads that have followed each other. */
+  #series: { readonly groupId: string; readonly length: number; readonly endsAtMs: number } | null = null;
 
   constructor(ports: DataPlanePorts, fetches: Fetches) {
     super(fetches);
@@ -59,7 +67,7 @@ export class Scheduler extends Admissions {
         const located = trackers.locateFile(versionRef(record()), { timeoutMs: LOCATE_MS_MAX });
         return this.findingOf(record(), await located.catch(() => null));
       },
-      joinBatch: (onEnd) => this.#joinBatch(download, onEnd),
+      joinBatch: (onEnd, priority) => this.#joinBatch(download, onEnd, priority),
     });
   }
 
@@ -72,24 +80,42 @@ export class Scheduler extends Admissions {
     return {
       hasPeer,
       aloneReason: isCurrent && !hasPeer ? nobodyOnline(record.peer, located.changed_holder) : null,
+      isInSeries: this.#isInSeries(record),
       fitsBatch: () => isCurrent && isSmall && !isDirectory(record) && !copies.has(record, 'own'),
     };
   }
 
-  #joinBatch({ record, fill, tally }: Scheduled, onEnd: (isFilled: boolean) => void): () => void {
+  onComplete({ groupId }: DownloadRecord): void {
+    const length = this.#seriesLength(groupId) + 1;
+    this.#series = { groupId, length, endsAtMs: this.#fetches.queue.nowMs() + SERIES.gapMsMax };
+  }
+
+  #seriesLength(groupId: string): number {
+    const series = this.#series;
+    return series?.groupId === groupId && this.#fetches.queue.nowMs() <= series.endsAtMs ? series.length : 0;
+  }
+
+  #isInSeries({ groupId, sizeBytes }: DownloadRecord): boolean {
+    // On a shared connection, the file could wait behind a folder's batches.
+    if (sizeBytes > PIECE_SIZE_MIN || this.#fetches.queue.hasBackgroundJob) return false;
+    return this.#seriesLength(groupId) >= SERIES.lengthMin;
+  }
+
+  #joinBatch({ record, fill, tally }: Scheduled, onEnd: (isFilled: boolean) => void, priority: Priority): () => void {
     const { groupId, fileName, manifestHash, sizeBytes, peer } = record();
     let isWanted = true;
     const deliver = async (bytes: Uint8Array | null): Promise<void> => {
       const isFilled = isWanted && bytes !== null && (await fill(bytes));
       if (!isWanted) return;
       isWanted = false;
+      if (!isFilled) this.#series = null;
       onEnd(isFilled);
     };
     const content = { fileName, hash: hexOf(manifestHash), sizeBytes, basis: null, isBundle: false, tally, deliver };
     const lane = `${laneOf(record())} batches`;
     const receiver = getOrInsert(this.#receivers, lane, batchReceiver);
     // One batch runs at a time, so that the next one fills meanwhile.
-    void this.#fetches.request([content], { groupId, peer, priority: 'bulk', lane, pace: 'serial', receiver });
+    void this.#fetches.request([content], { groupId, peer, priority, lane, pace: 'serial', receiver });
     return () => {
       isWanted = false;
       this.#fetches.cancel(content);

@@ -1,7 +1,7 @@
 // Tests whether the destination's file system accepts the names of a download. A USB stick may reject `?`, drop a
 // trailing dot, or treat `Readme` and `README` as one file. The file system type does not reveal that (mount options,
 // servers and drivers differ), so the names are created in a hidden test directory. Letters, digits, `.`, `-` and `_`
-// need no test.
+// need no test. On Linux's own file systems, only names that differ in case need one.
 
 import { hash } from 'node:crypto';
 import { lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
@@ -10,6 +10,7 @@ import { errnoOf, nullOnErrno } from '../../../../codec/system/base/errno.ts';
 import { isRefusedName } from '../../../../codec/system/files/names.ts';
 import type { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { fileError } from '../../../base/system/disk-error.ts';
+import { acceptsAnyCharacter } from '../../../base/system/local-disks.ts';
 import { removeStaging } from '../../../storage/disk/unpack.ts';
 
 const PLAIN = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_-])?$/;
@@ -43,6 +44,7 @@ export async function requireSupportedNames(
 
   const trials = trialsFor(paths);
   if (trials.length === 0) return;
+  if (trials.every((siblings) => siblings.length === 1) && (await acceptsAnyCharacter(directory.root))) return;
   const name = `.mt-names-${hash('sha256', owner).slice(0, 16)}.part`;
   let scratch: DirectoryHandle | null = null;
   try {

@@ -78,7 +78,7 @@ test('a leftover directory for testing names is closed if it cannot be listed', 
   const { top, openCount } = failingDisk(cleanup);
   mkdirSync(join(top, `.mt-names-${hash('sha256', 'owner').slice(0, 16)}.part`));
   const directory = await DirectoryHandle.open(top);
-  const outcome = await requireSupportedNames(directory, 'owner', ['what?']).catch(() => 'failed');
+  const outcome = await requireSupportedNames(directory, 'owner', ['Readme', 'README']).catch(() => 'failed');
   await directory.close();
   assert.equal({ outcome, openCount: openCount() }, { outcome: 'failed', openCount: 0 });
 });
