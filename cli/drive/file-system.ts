@@ -104,7 +104,7 @@ export class FileSystem {
 
   target(nodeId: number): string {
     const node = this.#nodes.get(nodeId);
-    if (!node.entry) return fs.readlinkSync(this.#folders!.requireFile(node).diskPath);
+    if (!node.entry) return this.#folders!.atFile(node, (diskPath) => fs.readlinkSync(diskPath));
     if (node.entry.kind !== 'link') throw new CallError('EIO');
     return node.entry.target;
   }
@@ -116,7 +116,7 @@ export class FileSystem {
       const place = this.#folders && placeOf(node);
       if (!place || !(await this.#folders!.find(place))?.is_writable) throw new CallError('EROFS');
     }
-    if (!node.entry) fs.accessSync(this.#folders!.requireFile(node).diskPath, mask);
+    if (!node.entry) this.#folders!.atFile(node, (diskPath) => fs.accessSync(diskPath, mask));
     else if (mask & X_OK && !(modeOf(node.entry) & 0o100)) throw new CallError('EACCES');
   }
 
@@ -182,8 +182,8 @@ export class FileSystem {
   async flushDirectory(nodeId: number): Promise<void> {
     const place = this.#placeOf(this.#nodes.get(nodeId));
     if (!this.#folders?.stat(place)?.isDirectory()) return;
-    await using directory = await fs.promises.open(this.#folders.diskPathOf(place!)!);
-    await directory.sync();
+    const fd = this.#folders.inDirectory(place!, (diskPath) => fs.openSync(diskPath, O_RDONLY));
+    await promisify(fs.fsync)(fd).finally(() => fs.closeSync(fd));
   }
 
   async create(at: Name, options: { mode: number; flags: number }): Promise<{ found: Found; handle: number }> {
@@ -302,7 +302,7 @@ export class FileSystem {
     let entry: FileEntry = node.entry;
 
     const place = this.#placeOf(node.parent!, node.name);
-    if (place && this.#folders!.diskPathOf(place) !== null) {
+    if (place && this.#folders!.has(place.groupId)) {
       // The kernel still has the name of a file that has been saved or fetched since.
       if (this.#folders!.stat(place)) throw new CallError('ESTALE');
       // The prefetcher knows the files by the entries of the trackers' listing.

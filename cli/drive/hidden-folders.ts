@@ -5,12 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
 import type { DriveChange, DriveEntry } from '../../codec/control/drive-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { join } from '../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../codec/group-path.ts';
 import { TREE_PATH_BYTES_MAX } from '../../codec/limits.ts';
 import type { ControlResult } from '../client/control-client.ts';
 import { CallError } from './call-error.ts';
 import type { DaemonLink } from './daemon-link.ts';
 import { SNAPSHOTS_NAME } from './directories.ts';
+import { isDirectoryMissing, withDirectory } from './disk-paths.ts';
 import { identityOf, isAttached, type Node } from './nodes.ts';
 
 /** A group without a hidden folder is asked about again after this time. */
@@ -53,28 +54,44 @@ export class HiddenFolders {
     return this.#roots.get(groupId ?? '') ?? this.#roots.values().next().value;
   }
 
-  /** Returns a place's path on the disk; null if its group has no hidden folder. */
-  diskPathOf({ groupId, path }: Place): string | null {
+  /** Reports whether a group had a hidden folder at the last answer. */
+  has(groupId: string): boolean {
+    return this.#roots.has(groupId);
+  }
+
+  /** Calls `use` with a directory's path on the disk. @throws CallError ESTALE, and as `withDirectory` */
+  inDirectory<T>({ groupId, path }: Place, use: (diskPath: string) => T): T {
     const root = this.#roots.get(groupId);
-    return root === undefined ? null : `${root}/${path}`;
+    if (root === undefined) throw new CallError('ESTALE');
+    return withDirectory(root, path, use);
+  }
+
+  /** Calls `use` with a place's path on the disk, in which only the last name can be a symlink. */
+  at<T>({ groupId, path }: Place, use: (diskPath: string) => T): T {
+    return this.inDirectory({ groupId, path: parentOf(path) }, (directory) => use(`${directory}/${leafName(path)}`));
   }
 
   stat(place: Place | null): Stats | null {
-    const diskPath = place && this.diskPathOf(place);
+    if (!place || !this.has(place.groupId)) return null;
     try {
-      return (diskPath && lstatSync(diskPath, { throwIfNoEntry: false })) || null;
+      return this.at(place, (diskPath) => lstatSync(diskPath, { throwIfNoEntry: false })) ?? null;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return null;
+      if (isDirectoryMissing(error)) return null;
       throw error;
     }
   }
 
   /** Returns a node's file or symlink on the disk. @throws CallError ESTALE, so that the kernel looks its name up. */
-  requireFile(node: Node): { diskPath: string; stats: Stats } {
+  requireFile(node: Node): { place: Place; stats: Stats } {
     const place = placeOf(node);
     const stats = this.stat(place);
     if (!stats || identityOf(stats) !== node.diskId) throw new CallError('ESTALE');
-    return { diskPath: this.diskPathOf(place!)!, stats };
+    return { place: place!, stats };
+  }
+
+  /** Calls `use` with the path of a node's file or symlink on the disk. @throws as `requireFile` */
+  atFile<T>(node: Node, use: (diskPath: string) => T): T {
+    return this.at(this.requireFile(node).place, use);
   }
 
   listGroups(): Promise<ControlResult<'list_drive_folders'>> {
@@ -119,6 +136,11 @@ export class HiddenFolders {
       this.#onRefusal(reason);
     }
     return new CallError(errno);
+  }
+
+  /** Shows what has become of a save. Unlike a refusal it is always shown, because it names a file to look after. */
+  report(reason: MtError): void {
+    this.#onRefusal(reason);
   }
 
   /** @param keepsRoot an answer without a folder does not mean that its files may no longer be read. */

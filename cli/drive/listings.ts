@@ -54,7 +54,8 @@ export async function listFolder(
   const listed = await folders.list(directory);
   if (!listed) return null;
   const entries = new Map<string, Entry>(listed.map((entry) => [entry.name, entry]));
-  const onDisk = new Set(folders.stat(directory)?.isDirectory() ? readdirSync(folders.diskPathOf(directory)!) : []);
+  const isOnDisk = folders.stat(directory)?.isDirectory();
+  const onDisk = new Set(isOnDisk ? folders.inDirectory(directory, (diskPath) => readdirSync(diskPath)) : []);
   const isShown = (name: string): boolean =>
     !isPrivateName(name) && !(name === SNAPSHOTS_NAME && directory.path === '');
   const isFresh = (): boolean => changeCount === changes.changeCount && performance.now() - listedAtMs < FRESH_MS;

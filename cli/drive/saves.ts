@@ -1,10 +1,11 @@
 // The calls that change the drive. The daemon allows each one, and it is then made on the hidden folder's disk. So a
 // write that has returned is in the folder's file, and only the folder's engine publishes it.
 import * as fs from 'node:fs';
-import { extname } from 'node:path';
+import { dirname, extname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { CallError } from './call-error.ts';
+import { isDirectoryMissing, withEntry } from './disk-paths.ts';
 import { type HiddenFolders, isPrivateName, type Place, placeOf } from './hidden-folders.ts';
 import { type FileHandle, identityOf, isAttached, type Node, type Nodes, type Owner } from './nodes.ts';
 import type { NewAttributes } from './protocol.ts';
@@ -58,7 +59,11 @@ export class Saves {
   /** @returns how many bytes were written. */
   write({ node, source }: FileHandle, offset: number, bytes: Uint8Array): number {
     try {
-      return fs.writeSync(source as number, bytes, 0, bytes.length, offset);
+      // A disk that becomes full takes a part without an error, and a program may give up after that short write.
+      let written = 0;
+      do written += fs.writeSync(source as number, bytes, written, bytes.length - written, offset + written);
+      while (node.isBeingReplaced && written < bytes.length);
+      return written;
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (node.isBeingReplaced && (code === 'ENOSPC' || code === 'EDQUOT')) this.#setAside(node);
@@ -80,21 +85,21 @@ export class Saves {
     if (!place || !stats || identityOf(stats) !== node.diskId) return;
     const parent = node.parent!;
     const name = incompleteNameOf(node.name, stats);
-    const diskPath = this.#folders.diskPathOf(place)!;
+    let advice = 'Make room, and save again.';
     try {
-      fs.renameSync(diskPath, this.#folders.diskPathOf(requirePlace(parent, name))!);
+      this.#folders.at(place, (diskPath) => fs.renameSync(diskPath, join(dirname(diskPath), name)));
       this.#nodes.onRenamed(parent, node.name, parent, name);
+      advice += ` What was written is beside it as ${name}, which you may delete.`;
     } catch {
       // The disk has no room even for a name, or the name is too long. The program's save has failed in any case.
-      fs.unlinkSync(diskPath);
+      this.#folders.at(place, fs.unlinkSync);
       this.#nodes.onRemoved(parent, node.name);
     }
     node.isBeingReplaced = false;
     this.changeCount++;
 
     const message = `${place.path} was not replaced, because the disk became full during the save`;
-    const advice = `Make room, and save again. What was written is beside it as ${name}, which you may delete.`;
-    this.#folders.refuse(place.groupId, 'ENOSPC', new MtError('DISK_FULL', message, advice));
+    this.#folders.report(new MtError('DISK_FULL', message, advice));
   }
 
   /** Creates a file. @returns the descriptor. */
@@ -120,7 +125,7 @@ export class Saves {
       fs.mkdirSync(diskPath, mode);
       const stats = fs.lstatSync(diskPath);
       if ((stats.mode & PERMISSION_BITS) === (mode & PERMISSION_BITS)) return stats;
-      fs.chmodSync(diskPath, mode);
+      withEntry(diskPath, (entry) => fs.chmodSync(entry, mode));
       return fs.lstatSync(diskPath);
     });
   }
@@ -152,7 +157,7 @@ export class Saves {
   }
 
   async setAttributes(node: Node, attributes: NewAttributes): Promise<void> {
-    const { size, mode, mtimeS, uid = this.#owner.uid } = attributes;
+    const { size, uid = this.#owner.uid } = attributes;
     if (uid !== this.#owner.uid) throw new CallError('EPERM');
     if (!changesAnything(node, attributes)) return;
 
@@ -166,10 +171,8 @@ export class Saves {
     // The group has no attributes of a directory or a symlink, so an absent one need not come to this disk.
     const place = requirePlace(node);
     if (node.entry && !this.#folders.stat(place)?.isDirectory()) return;
-    const diskPath = node.entry ? this.#folders.diskPathOf(place)! : this.#folders.requireFile(node).diskPath;
-    if (size !== undefined) fs.truncateSync(diskPath, size);
-    if (mode !== undefined) fs.chmodSync(diskPath, mode);
-    if (mtimeS !== undefined) fs.lutimesSync(diskPath, mtimeS, mtimeS);
+    if (!node.entry) this.#folders.requireFile(node);
+    this.#folders.at(place, (diskPath) => setOnPath(diskPath, attributes));
   }
 
   /** Makes a new entry on the disk, with one call to the daemon at most. */
@@ -179,14 +182,13 @@ export class Saves {
     this.freeName = null;
     this.changeCount++;
     try {
-      const diskPath = isAllowed ? this.#folders.diskPathOf(place) : null;
-      if (diskPath !== null) return make(diskPath);
+      if (isAllowed && this.#folders.has(place.groupId)) return this.#folders.at(place, make);
     } catch (error) {
-      // The directory has left this disk.
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      // The daemon creates a directory that has left this disk.
+      if (!isDirectoryMissing(error)) throw error;
     }
     await this.#folders.change(place.groupId, { op: 'create', path: place.path });
-    return make(this.#folders.diskPathOf(place)!);
+    return this.#folders.at(place, make);
   }
 
   /**
@@ -201,9 +203,9 @@ export class Saves {
     // The program may have read this version, so no other one may take its inode unless it is emptied.
     if (!isAttached(node) || (op === 'write' && content !== entry.hash)) throw new CallError('ESTALE');
 
-    const diskPath = this.#folders.diskPathOf(place)!;
+    const mode = entry.executable ? 0o777 : 0o666;
     const isMissing = op === 'truncate' && !this.#folders.stat(place);
-    const created = isMissing ? createFile(diskPath, entry.executable ? 0o777 : 0o666, flags) : null;
+    const created = isMissing ? this.#folders.at(place, (diskPath) => createFile(diskPath, mode, flags)) : null;
     const stats = this.#folders.stat(place);
     if (!stats?.isFile()) throw new CallError('ESTALE');
     Object.assign(node, { entry: null, diskId: identityOf(stats) });
@@ -235,7 +237,7 @@ export class Saves {
 
 /** Opens a node's file on the disk. @throws CallError ESTALE if its path leads to another file now. */
 export function openFile(folders: HiddenFolders, node: Node, flags: number): number {
-  const fd = fs.openSync(folders.requireFile(node).diskPath, flags | O_NOFOLLOW | O_NONBLOCK);
+  const fd = folders.atFile(node, (diskPath) => fs.openSync(diskPath, flags | O_NOFOLLOW | O_NONBLOCK));
   if (identityOf(fs.fstatSync(fd)) === node.diskId) return fd;
   fs.closeSync(fd);
   throw new CallError('ESTALE');
@@ -274,6 +276,12 @@ function changesAnything({ entry }: Node, { size, mode, mtimeS }: NewAttributes)
   const keepsMode = mode === undefined || file?.executable === ((mode & 0o100) !== 0);
   const keepsTime = mtimeS === undefined || Math.floor(mtimeS * 1_000) === file?.changed_at;
   return size !== undefined || !keepsMode || !keepsTime;
+}
+
+function setOnPath(diskPath: string, { size, mode, mtimeS }: NewAttributes): void {
+  if (size !== undefined) withEntry(diskPath, (entry) => fs.truncateSync(entry, size));
+  if (mode !== undefined) withEntry(diskPath, (entry) => fs.chmodSync(entry, mode));
+  if (mtimeS !== undefined) fs.lutimesSync(diskPath, mtimeS, mtimeS);
 }
 
 function setOnDescriptor(fd: number, { size, mode, mtimeS }: NewAttributes): void {

@@ -46,8 +46,10 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
 }
 
 /** Reports whether the group still has the base's entry at this path, and this folder may move it away. */
-function mayPublishMove({ path, base, remote }: Row, policy: Policy): boolean {
+function mayPublishMove({ path, base, remote, marks }: Row, policy: Policy): boolean {
   if (policy.mode === 'receive' || policy.isReader || !remote) return false;
+  // An entry of a hidden folder leaves its path in the group only if it was renamed through the drive.
+  if (policy.isInDrive && !marks.removed) return false;
 
   // The base of a new entry has no id until the change feed has been reconciled with it.
   const agreed = base!.remote;

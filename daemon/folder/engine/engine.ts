@@ -17,7 +17,7 @@ import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY, type RuleChange } from '../rules/ignore.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
-import { type FolderRecord, type FolderSettings, isKeeper } from '../rules/settings.ts';
+import { type FolderRecord, type FolderSettings, isInDrive, isKeeper } from '../rules/settings.ts';
 import { LinkCopier } from './archive/link-copies.ts';
 import type { Sibling } from './base/sibling.ts';
 import { Drive } from './commands/drive.ts';
@@ -287,7 +287,8 @@ export class Engine {
         if (record.selection !== before.record.selection && mustScan)
           await this.#loop.scanBeforeSelecting(record.selection);
         // A selection that the caller has left alone may have followed a move meanwhile.
-        if (!isDeepStrictEqual(record.selection, before.record.selection)) this.#loop.select(record.selection);
+        if (!isDeepStrictEqual(record.selection, before.record.selection))
+          this.#loop.select(record.selection, { keepsFiles: isInDrive(record) && !isInDrive(before.record) });
 
         this.#loop.configure(settings);
         if (isNamed && record.movingFrom) await this.#move.markNewRoot();

@@ -23,7 +23,7 @@ import { requireNotShorter, UNDO_DAYS_MIN } from '../../../codec/undo-period.ts'
 import type { DirectoryIdentity } from '../../base/system/directory-handle.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import type { KeepOptions } from '../core/keeper-plan.ts';
-import { EVERYTHING, withDeselected } from '../core/selection.ts';
+import { EVERYTHING, isSelectedWhole, withDeselected } from '../core/selection.ts';
 import type { Mode } from '../core/steps.ts';
 import {
   countSubdirectories,
@@ -143,7 +143,9 @@ export class Modes {
   }
 
   /**
-   * Starts a group's hidden folder with nothing selected, or moves the group's folder there with its selection.
+   * Starts a group's hidden folder with nothing selected, or moves the group's folder there with its files. Such a
+   * folder keeps a selection that the user has made. If it has synced everything, it stops fetching, since the group
+   * may not fit.
    * @throws MtError
    */
   syncInDrive(groupId: string, typed: string, wait: CallSettings): Promise<StartedFolder> {
@@ -156,10 +158,10 @@ export class Modes {
       }
 
       const directory = await requireWritableDirectory(typed);
-      const settings = known
-        ? { movingFrom: await this.#prepareDriveMove(known, directory.path, wait) }
-        : { selection: withDeselected(EVERYTHING, '') };
-      const requested = { mode: 'two-way', isDeep: true, isHidden: true, ...settings } as const;
+      const move = known && { movingFrom: await this.#prepareDriveMove(known, directory.path, wait) };
+      const keepsSelection = known && (isInDrive(known.record) || !isSelectedWhole('', known.record.selection));
+      const selection = !keepsSelection && { selection: withDeselected(EVERYTHING, '') };
+      const requested = { mode: 'two-way', isDeep: true, isHidden: true, ...move, ...selection } as const;
       return { folder: await this.#place(groupId, group, directory, requested, wait, known), isNew: !known };
     });
   }

@@ -9,6 +9,7 @@ import * as assert from 'uvu/assert';
 import { takeSavesLock } from '../../../cli/drive/saves-lock.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { whyNoFuse } from '../../../codec/system/desktop/fuse.ts';
+import { speedUpSchedules } from '../../../daemon/base/system/ticks.ts';
 import { RealDisk } from '../../../daemon/folder/disk/real-disk.ts';
 import { type LocalMember, LocalTeam } from '../../daemon/local-team.ts';
 import { DirectDrive, failureOf } from '../../harness/drive.ts';
@@ -29,6 +30,8 @@ let drive: DirectDrive;
 let group_id: string;
 
 test.before(async () => {
+  // Each deletion would otherwise be debounced for seconds.
+  speedUpSchedules(10);
   team = await LocalTeam.start();
   ann = await team.member('ann');
   bob = await team.member('bob');
@@ -97,6 +100,46 @@ check('a file that a disk cleaner deletes in the hidden folder stays in the grou
   assert.equal([await text('out/render'), await text('plan')], ['frames', 'one two']);
 });
 
+check('a file that is renamed in the hidden folder keeps its name in the group, unlike one in the drive', async () => {
+  await start({ a: 'a', b: 'b', c: 'c', 'dir/d': 'd' });
+  for (const path of ['a', 'b', 'c', 'dir/d']) await drive.append(at(path), '2');
+  await settled();
+
+  fs.renameSync(bob.path('a'), bob.path('quarantined'));
+  fs.renameSync(bob.path('b'), bob.path('c'));
+  await drive.rename(at('dir'), at('moved'));
+  safety.equal(await settled(), { a: 'a2', quarantined: 'a2', b: 'b2', c: 'b2', 'moved/d': 'd2' });
+  assert.is((await bob.call('list_versions', { group_id, file_name: fileNameOfPath('moved/d') })).versions.length, 2);
+});
+
+check('no call leaves the hidden folder through a directory that was replaced with a symlink', async () => {
+  await start({ plan: 'one' });
+  const outside = join(team.dir, 'outside');
+  fs.mkdirSync(outside);
+  fs.writeFileSync(join(outside, 'own'), 'secret');
+  await drive.makeDirectory(at('work'));
+  // A program's working directory keeps its inode, and the kernel has just found a name in it free.
+  const { id } = await drive.stat(at('work'));
+  assert.is(await failureOf(drive.files.lookup(id, 'new')), 'ENOENT');
+
+  fs.rmdirSync(bob.path('work'));
+  fs.symlinkSync(outside, bob.path('work'));
+  await failureOf(drive.files.create({ nodeId: id, name: 'new' }, { mode: 0o644, flags: fs.constants.O_WRONLY }));
+  safety.equal(fs.readdirSync(outside), ['own']);
+  safety.is(await failureOf(drive.files.lookup(id, 'own')), 'ENOENT');
+});
+
+check('a folder that moves into the drive keeps its files, and stops fetching the others', async () => {
+  await start({ 'docs/plan': 'one' });
+  await bob.call('sync', { group_id, path: `${bob.path()}-visible`, selection: { only: [], skip: [] }, yes: true });
+  await settled();
+  await bob.call('sync_in_drive', { group_id, path: bob.path() });
+  ann.write('docs/footage', 'large');
+  await settled();
+  safety.equal(contentOf(bob.path()), { 'docs/plan': 'one' });
+  assert.equal(await drive.list(at('docs')), ['footage', 'plan']);
+});
+
 check("the copy of another folder's private file stays private, also under rsync's temporary name", async () => {
   await start({ plan: 'one' });
   const project = join(team.dir, 'project');
@@ -131,7 +174,14 @@ check('an absent file is not overwritten if the disk has no room for its size', 
   safety.equal(await settled(), { export: 'the good version' });
 });
 
-/** Overwrites a file, on a disk that becomes full after the first write. */
+check('an overwrite that the daemon has allowed and the drive never makes deletes nothing', async () => {
+  await start({ export: 'the good version' });
+  await bob.call('change_in_drive', { group_id, change: { op: 'truncate', path: 'export' } });
+  safety.equal(await settled(), { export: 'the good version' });
+  assert.is(await text('export'), 'the good version');
+});
+
+/** Overwrites a file, on a disk that takes one byte of the second write and is then full. */
 async function exportOntoFullDisk(path: string): Promise<void> {
   const { id } = await drive.stat(at(path));
   const { handle } = await drive.files.open(id, 1, fs.constants.O_WRONLY | fs.constants.O_TRUNC);
@@ -139,6 +189,7 @@ async function exportOntoFullDisk(path: string): Promise<void> {
   const write = mock.method(createRequire(import.meta.url)('node:fs'), 'writeSync', () => {
     throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
   });
+  write.mock.mockImplementationOnce(() => 1);
   syncBuiltinESMExports();
   try {
     assert.throws(() => drive.files.write(handle, 3, Buffer.from('the rest')), /no space/);
@@ -158,6 +209,7 @@ check('an overwrite that fills the disk replaces no version, of an absent file o
   const setAside = fs.readdirSync(bob.path()).filter((name) => name.includes('incomplete'));
   safety.equal(await Promise.all(setAside.map(text)), ['cut', 'cut']);
   assert.equal([await text('absent.avi'), await text('present.avi')], ['good', 'good too']);
+  assert.is(drive.refusals.length, 2);
 });
 
 check('a private file whose overwrite fills the disk stays private', async () => {

@@ -748,9 +748,30 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: "the drive publishes a disk cleaner's deletion",
     file: 'daemon/folder/core/reconcile.ts',
-    find: '(row.marks.removed || isRenamed(row, view))',
-    replace: 'true',
+    find: 'if (isDeleted && row.marks.removed) {',
+    replace: 'if (isDeleted) {',
     test: ['cli/drive/saves', 'a disk cleaner'],
+  },
+  {
+    name: 'the drive publishes a rename that was made behind it',
+    file: 'daemon/folder/core/moves.ts',
+    find: 'if (policy.isInDrive && !marks.removed) return false;',
+    replace: '',
+    test: ['cli/drive/saves', 'renamed in the hidden folder'],
+  },
+  {
+    name: "the drive follows a symlink in a directory's place",
+    file: 'cli/drive/disk-paths.ts',
+    find: 'O_PATH | constants.O_NOFOLLOW | flags',
+    replace: 'O_PATH | flags',
+    test: ['cli/drive/saves', 'replaced with a symlink'],
+  },
+  {
+    name: 'the drive frees the files of a folder that moves into it',
+    file: 'daemon/folder/engine/round/loop.ts',
+    find: "keepsFiles && row.local ? 'stays' : ",
+    replace: '',
+    test: ['cli/drive/saves', 'moves into the drive'],
   },
   {
     name: 'the drive publishes the copy of a private file',

@@ -129,7 +129,9 @@ export class Confirmations {
     for (const { path, mark } of this.#exclusions.privateFiles[which]()) {
       const { rule, groupId } = mark;
       const lost = rule === MESSAGES.unappliedRule ? MESSAGES.onceUnapplied : MESSAGES.uncovered(rule);
-      const why = groupId ? MESSAGES.movedIn(rule, groupId) : lost;
+      const arrived =
+        groupId && (rule === MESSAGES.namesakeRule ? MESSAGES.namesake(groupId) : MESSAGES.movedIn(rule, groupId));
+      const why = arrived || lost;
       const { local, remote } = this.#workspace.trees.get(path);
       const advice = remote && !local ? MESSAGES.waitsAbsent(this.#workspace.record.groupId) : undefined;
       yield { file: path, ...this.#withAdvice(why, 'uncovered', advice) };
