@@ -223,6 +223,8 @@ export const RULES_SINCE = {
   provenLeftovers: 13,
   /** `purge_versions`. */
   versionPurges: 13,
+  /** An eviction without proof is refused for a content that was retired after the commit's cursor. */
+  unseenRetirements: 13,
   /** A group follows another group, or a value at the sign-on provider. */
   following: 13,
 } as const;

@@ -235,7 +235,7 @@ export const commitEntries = {
   /**
    * With a proof, only the daemons that an eviction names count. Each must still hold the content, and must have
    * evicted nothing on proof after the log index `asked_at`, so that two daemons never evict on each other's
-   * confirmation.
+   * confirmation. Since rules 13, an eviction that names nobody is refused if the content was retired after `cursor`.
    */
   proof: since(RULES_SINCE.freshProof, v.optional(proofSchema)),
   /** The feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */

@@ -185,6 +185,14 @@ export class Entries {
     }
   }
 
+  /** Reports whether a version with this content was retired after a log index. */
+  hasRetiredAfter(group: Group, hash: string, index: number): boolean {
+    // Other contents may have the same prefix, so a page can be empty.
+    let page = this.pageWithContent(group, hash, rankOf({ id: 0, retired: index }), 1);
+    while (page?.files.length === 0) page = this.pageWithContent(group, hash, page.until, 1);
+    return page !== undefined;
+  }
+
   /**
    * Returns the versions with this content in the next `limit` ranks, and the last of these ranks; undefined at the
    * end.

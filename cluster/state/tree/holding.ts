@@ -184,6 +184,16 @@ export function isEvictionProven(
 }
 
 /**
+ * Reports whether a content was still current after the revision that a daemon has seen. The daemon has then judged it
+ * by an earlier retirement, and does not know of its new undo period.
+ */
+export function hasUnseenRetirement(state: State, group: Group, hash: string, seenRevision: number): boolean {
+  if (state.version < RULES_SINCE.unseenRetirements) return false;
+  // `retired` may exceed the tree's revision, so it alone would refuse a daemon that has seen everything.
+  return (group.tree?.revision ?? 0) > seenRevision && state.entries.hasRetiredAfter(group, hash, seenRevision);
+}
+
+/**
  * Reports whether a content must keep a copy, as a current version or in a snapshot.
  * @param files versions with that content.
  */

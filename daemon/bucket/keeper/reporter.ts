@@ -53,7 +53,7 @@ export class Reporter {
 
   /** Gives contents up, except those that the group needs. @returns the ones that the log has let go. */
   async evict(contents: readonly Content[]): Promise<Content[]> {
-    // With a proof that names nobody, the log refuses whatever is current or in a snapshot.
+    // With a proof that names nobody, the log refuses whatever is in a snapshot, or was current after the cursor.
     const evict = hashesOf(contents).map((hash) => ({ hash, others: 0 }));
     const result = await this.#commit({ evict, proof: { asked_at: 0, confirmers: [] } });
     const evicted = contents.filter((_, index) => result.outcome === 'applied' && !result.kept.includes(index));

@@ -37,11 +37,11 @@ function evicts(
   folder: TestFolder,
   text: string,
   by: TestFolder[],
-  { others = 1, asked_at = world.index } = {},
+  { others = 1, asked_at = world.index, cursor }: { others?: number; asked_at?: number; cursor?: Cursor } = {},
 ) {
   const proof = { asked_at, confirmers: by.map(({ daemon }) => world.actor(daemon).fingerprint!) };
   const evict = [{ hash: hashOf(text), others, by: by.map((_, index) => index) }];
-  const { reply } = ok(attempt(world, folder, { evict, proof }));
+  const { reply } = ok(attempt(world, folder, { evict, proof, ...(cursor && { cursor }) }));
   return (reply as { result: CommitResult & { outcome: 'applied' } }).result.kept.length === 0;
 }
 
@@ -88,6 +88,25 @@ test('an earlier version goes without proof, unless a snapshot has it', () => {
   alice.commit([alice.put('b', 'later')]);
   assert.ok(evicts(world, alice, 'one', [], { others: 0 }));
   assert.not(evicts(world, alice, 'pinned', [], { others: 0 }));
+});
+
+test('a version that was retired after the cursor goes only with proof, since rules 13', () => {
+  for (const version of [RULES_SINCE.unseenRetirements - 1, RULES_SINCE.unseenRetirements]) {
+    const { world, alice, bob } = team(version);
+    alice.commit([alice.put('a', 'again'), alice.put('b', 'once'), alice.put('c', 'confirmed')]);
+    bob.commit([], { hold: ['again', 'confirmed'] });
+    ok(attempt(world, bob, { folder: { ...bob.params([]).folder, mode: 'receive', state: 'up_to_date' } }));
+    alice.commit([alice.put('a', 'a2'), alice.put('b', 'b2')]);
+    const cursor = cursorOf(world);
+    alice.commit([alice.put('a', 'again')]);
+    alice.commit([alice.put('a', 'a3'), alice.put('c', 'c2')]);
+
+    assert.ok(evicts(world, alice, 'once', [], { others: 0, cursor }));
+    assert.ok(evicts(world, alice, 'confirmed', [bob], { cursor }));
+    const isEvicted = evicts(world, alice, 'again', [], { others: 0, cursor });
+    safety.is(isEvicted, version < RULES_SINCE.unseenRetirements);
+    assert.ok(evicts(world, alice, 'again', [], { others: 0, cursor: cursorOf(world) }));
+  }
 });
 
 test("two daemons cannot both evict on each other's confirmation, even if the first still holds the content under another name", () => {

@@ -24,6 +24,7 @@ import { addFolder, folderToDrop, isReceivingMode, removeFolder } from '../../tr
 import {
   addCompleteShare,
   fallBack,
+  hasUnseenRetirement,
   holdContent,
   inheritHolders,
   isEvictionProven,
@@ -298,9 +299,10 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
 }
 
 /** Releases each content that enough other daemons have. @returns the indexes of the refused evictions. */
-function applyEvictions(tx: Transaction, group: Group, daemon: Daemon, { evict, proof }: Commit): number[] {
+function applyEvictions(tx: Transaction, group: Group, daemon: Daemon, { evict, proof, cursor }: Commit): number[] {
   const isAllowed = (hash: string, { others, by = [] }: Commit['evict'][number]): boolean => {
     if (!proof) return mayEvict(tx.state, group, daemon, hash, others);
+    if (by.length === 0 && cursor && hasUnseenRetirement(tx.state, group, hash, cursor.revision)) return false;
     const confirmers = by.map((at) => proof.confirmers[at]);
     return isEvictionProven(tx.state, group, daemon, hash, others, { ...proof, confirmers });
   };
