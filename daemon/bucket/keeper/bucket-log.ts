@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import type { ArchivePlace, ArchiveStatus, LogSource } from '../../../codec/archive/ports.ts';
 import { ArchiveWriter } from '../../../codec/archive/writer.ts';
 import type { LogPorts } from '../../../codec/control/bucket.ts';
+import { MtError } from '../../../codec/errors.ts';
 import type { LogObjects } from '../objects/log-objects.ts';
 import type { Ownership } from './ownership.ts';
 
@@ -20,6 +21,8 @@ export class BucketLog {
   readonly #writer: ArchiveWriter;
   readonly #events = new EventEmitter().setMaxListeners(0);
   #isBaseNeeded = true;
+  /** Aborted while another store owns the bucket. */
+  #owning = new AbortController();
 
   constructor(deps: BucketLogDeps) {
     const { ports, owner } = deps;
@@ -54,7 +57,10 @@ export class BucketLog {
   }
 
   onOwnerChange(): void {
-    if (this.#deps.owner.isOwner) this.#writer.flush();
+    const { isOwner } = this.#deps.owner;
+    if (isOwner === false) this.#owning.abort();
+    else if (this.#owning.signal.aborted) this.#owning = new AbortController();
+    if (isOwner) this.#writer.flush();
     this.#onChange();
   }
 
@@ -78,8 +84,14 @@ export class BucketLog {
   }
 
   /** Resolves once a recent listing has shown that the trackers have not gone back in time. @throws MtError */
-  requireListing(signal: AbortSignal): Promise<void> {
-    return this.#writer.requireListing(signal);
+  async requireListing(signal: AbortSignal): Promise<void> {
+    const owning = this.#owning.signal;
+    try {
+      await this.#writer.requireListing(AbortSignal.any([signal, owning]));
+    } catch (error) {
+      // The writer of a former owner never opens, so its wait would not end.
+      throw owning.aborted ? new MtError('NEEDS_ATTENTION', NOT_OWNER) : error;
+    }
   }
 
   get #status(): ArchiveStatus {

@@ -2,8 +2,10 @@
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import type { Content } from '../index/contents.ts';
 import { BOTH_FORMATS } from '../objects/format.ts';
+import type { Placement } from '../objects/group-objects.ts';
 import { markAwayIfLoss, markStored } from './marks.ts';
 import type { DirectoryContext } from './ports.ts';
+import { proveFoundHead } from './probe.ts';
 
 /** Each has an object, or a few parts, in memory. */
 const READS_AT_ONCE = 4;
@@ -14,21 +16,31 @@ export async function readBack(
   all: readonly Content[],
   onRead: (content: Content) => void = () => {},
 ): Promise<void> {
-  const { group, objects, owner, signal, readParts } = context;
+  const { objects, signal, readParts } = context;
   await forEachConcurrently(all, READS_AT_ONCE, async (content) => {
     try {
       // An away content may be whole in its other format, and no earlier reading of its parts counts.
       const placement = await (content.state === 'away'
         ? objects.readBack({ ...content, format: content.formats === BOTH_FORMATS ? null : content.format }, signal)
         : objects.readBack(content, signal, readParts));
-      const now = group.contents.get(content.hash);
-      const isBack = content.state === 'away' && now?.state === 'away' && now.id === content.id;
-      if (isBack && !owner.mayBeDeletedByOther(content)) markStored(context, content, placement);
+      if (content.state === 'away') await countAgain(context, content, placement);
     } catch (error) {
       rethrowUnlessLoss(context, content, error);
     }
     onRead(content);
   });
+}
+
+/** Marks an away content stored after it was read back, unless a DELETE may still remove one of its objects. */
+async function countAgain(context: DirectoryContext, content: Content, placement: Placement): Promise<void> {
+  const { group, owner, signal } = context;
+  const mayCount = (): boolean => {
+    const now = group.contents.get(content.hash);
+    return now?.state === 'away' && now.id === content.id && !owner.mayBeDeletedByOther(content);
+  };
+  if (!mayCount()) return;
+  if (placement.head && !(await proveFoundHead(context, content, placement.head, signal))) return;
+  if (mayCount()) markStored(context, content, placement);
 }
 
 /** Reads the contents that follow the last sample, until either limit is reached. @throws MtError */

@@ -42,8 +42,8 @@ export async function writeContent(context: DirectoryContext, request: WriteRequ
     const place = await choosePlace(context, request, stored);
     if (place === null) return await finish(await writeSegmented(context, request));
 
-    const earlier = request.isRepair ? content : stored.find(({ family }) => family === place.family);
-    const write = async (): Promise<void> => await finish(await writeParts(context, request, place, earlier ?? null));
+    const write = async (): Promise<void> =>
+      await finish(await writeParts(context, request, place, earlierOf(context, request, place, stored)));
     await turns.ofFamily(place.family, write, signal);
   };
   await turns.ofPath(trailer.path, writeVersion, signal);
@@ -75,6 +75,23 @@ async function choosePlace(
   const isCoarse = mustBeCoarse || !(await isCompressible(content.size, read));
   const isLone = versions.length === 0 && !isRepair && content.size <= geometry.loneMax;
   return isCoarse && isLone ? null : { family: ports.randomHex(FAMILY_SIZE), isCoarse, salt };
+}
+
+/**
+ * Returns the content whose head names the parts that an upload reuses or, in a repair, overwrites. No DELETE of such a
+ * part may be on its way. Call it in the family's turn.
+ */
+function earlierOf(
+  { group, ports }: DirectoryContext,
+  { content, isRepair }: WriteRequest,
+  place: Place,
+  versions: readonly Content[],
+): StoredContent | null {
+  // A sweep may pass over the head of a content that counts in format 1.
+  if (!isRepair) return versions.find(({ family, format }) => family === place.family && format === HEADED) ?? null;
+  // The head may have been unknown to the last sweep.
+  const deletesEndAtMs = group.families.get(place.family)?.deletesEndAtMs ?? 0;
+  return deletesEndAtMs > ports.clock.monotonicMs() ? null : content;
 }
 
 async function writeSegmented(context: DirectoryContext, request: WriteRequest): Promise<Placement> {

@@ -33,11 +33,12 @@ export class Ledger {
   readonly claimed = new Set<File>();
   readonly confirmed = new Set<File>();
 
-  restored(nowMs: number): Ledger {
+  /** @param nowMs when every undo period begins again. Without it, they go on. */
+  restored(nowMs?: number): Ledger {
     return Object.assign(new Ledger(), {
       isRestored: true,
       atMember: new Set(this.atMember),
-      currentAt: new Map([...this.currentAt.keys()].map((file) => [file, nowMs])),
+      currentAt: new Map([...this.currentAt].map(([file, atMs]) => [file, nowMs ?? atMs])),
       savedAt: new Map(this.savedAt),
       purged: new Set(this.purged),
       purgeable: new Set(this.purgeable),
@@ -140,6 +141,17 @@ export class Oracles {
     if (ledger.purgeable.has(file) || ledger.forgotten.has(file)) return true;
     if (ledger.revived.has(file)) return false;
     return this.#sim.events.wallMs - (ledger.currentAt.get(file) ?? Number.POSITIVE_INFINITY) > UNDO_MS;
+  }
+
+  /** Applies a commit. A release that a false report excuses must not remove a whole version from the history. */
+  keepingVersions<T>(server: Server, released: readonly Uint8Array[], commit: () => T): T {
+    const sim = this.#sim;
+    const isKnown = (file: File): boolean => server.standingOf(file).retiredAt !== 0;
+    const intact = released.map(sim.fileOf).filter((file) => isKnown(file) && !this.harmed.has(file));
+    const whole = intact.filter((file) => server.ledger.claimed.has(file) && sim.provider.isWhole(file));
+    const result = commit();
+    for (const file of whole) if (!isKnown(file)) sim.fail(`a release makes the trackers forget ${file.name}`);
+    return result;
   }
 
   onCommitted(server: Server, commit: Commit, kept: readonly number[], reasons: readonly boolean[]): void {

@@ -144,6 +144,12 @@ test('a sweep stops once another store has taken the bucket', async () => {
   await story(save('ABCD'), 'rehearse', fault(/^DELETE ABCD\.h/, 'slow'), 'purge', 'take', minutes(3), expectParts(4));
 });
 
+test('a former owner gives up a sweep that waits for a listing of the log archive', async () => {
+  const slow = [fault(/^GET ABCD\.h/, 'slow'), 'purge'] as const;
+  const noticed = (run: Simulation) => run.servers[1]!.process!.keeper.owner.renew();
+  await story(save('ABCD'), 'rehearse', ...slow, 'take', noticed, minutes(3), expectParts(4));
+});
+
 test('a purge covers each format and family in which a content was seen', async () => {
   const restored = [
     minutes(1),
@@ -199,6 +205,41 @@ test('a head that is found after an unanswered DELETE is not claimed until that 
     safety.not.ok(run.servers[0]!.ledger.claimed.has(fileOf(run, 'ABCE')));
     run.oracles.harmed.add(fileOf(run, 'ABCE'));
   });
+});
+
+/** The store finds ABCE while DELETEs of its parts are on their way, and the bucket withholds the head at first. */
+const AWAY_BESIDE_DELETES: readonly Step[] = [
+  ...UNKNOWN_VERSION,
+  always(/^DELETE part/, 'late'),
+  'skipMonth',
+  (run) => run.oracles.harmed.add(fileOf(run, 'ABCE')),
+  hide(/^$/),
+  'scrub',
+  always(/^GET ABCE\.h/, 'withheld'),
+  minutes(1),
+  (run) => assert.is(statusIn(run).damaged, 1),
+];
+const isClaimed = (run: Simulation, name: string): boolean => run.servers[0]!.ledger.claimed.has(fileOf(run, name));
+
+test('a damaged content that is read back beside an unanswered DELETE is not claimed', async () => {
+  await story(...AWAY_BESIDE_DELETES, recover, minutes(3), expectWhole('ABCE'), (run) =>
+    safety.not.ok(isClaimed(run, 'ABCE')),
+  );
+});
+
+test('a repair beside an unanswered DELETE overwrites no part', async () => {
+  await story(...AWAY_BESIDE_DELETES, recover, save('ABCE'), minutes(11), (run) => {
+    safety.ok(isClaimed(run, 'ABCE'));
+    expectWhole('ABCE')(run);
+  });
+});
+
+test('a version that counts in format 1 is no basis, since a sweep may pass over its head', async () => {
+  const unseen = [minutes(1), hide(/./), always(/^GET [A-H]/, 'missing'), 'loseServer', 'take', minutes(1)] as const;
+  const found = [recover, hide(/^$/), minutes(25), 'scrub'] as const;
+  const swept = [always(/^GET ABC\.h/, 'missing'), always(/^DELETE part/, 'late'), 'skipMonth', recover] as const;
+  const saved = [save('ABD'), minutes(11), expectWhole('ABD')] as const;
+  await story(save('ABGH'), save('ABC'), 'dropVersions', ...unseen, ...found, ...swept, ...saved);
 });
 
 test('for 21 minutes after a takeover, no part is reused', async () => {

@@ -22,8 +22,11 @@ export const GEOMETRY: Geometry = {
   familyObjectsMax: 30,
 };
 
-/** `missing`: a 404, although the object exists. `repeated`: a PUT succeeds, and its first attempt arrives late. */
-export type Fault = Outcome | 'missing' | 'repeated';
+/**
+ * `missing`: a 404, although the object exists. `withheld`: a 403 for this object alone. `repeated`: a PUT succeeds,
+ * and its first attempt arrives late.
+ */
+export type Fault = Outcome | 'missing' | 'withheld' | 'repeated';
 
 const isSegment = (key: string): boolean => key.startsWith('log/');
 export const isPart = (key: string): boolean => key.includes('/p-');
@@ -119,7 +122,8 @@ export class Provider {
     const request = <T>(what: string, effect: (isLate: boolean) => T, fault = this.#faultOf(what)): Promise<T> => {
       if (!this.#isRetryOfLoss(what, process)) this.requestCount++;
       const fail = (isUnanswered: boolean) => new BucketError('unavailable', 'No response', { isUnanswered });
-      return process.request(what, effect, fail, fault === 'missing' || fault === 'repeated' ? null : fault);
+      const isAnswered = fault === 'missing' || fault === 'withheld' || fault === 'repeated';
+      return process.request(what, effect, fail, isAnswered ? null : fault);
     };
     const isOmitted = (key: string): boolean =>
       sim.hasFaults && (prng.chance(scenario.omissionRate) || this.#hidden.has(key) || this.omits(this.describe(key)));
@@ -151,6 +155,10 @@ export class Provider {
         const what = `GET ${this.describe(key)}`;
         const fault = this.#faultOf(what);
         const effect = (): Buffer => {
+          if (fault === 'withheld') {
+            oracles.onDenied(this.#fileAt(key));
+            throw new BucketError('permission', 'Access denied');
+          }
           const isOfContent = key !== 'owner' && !isSegment(key);
           const isDenied =
             fault === 'missing' || (!this.#denied.delete(key) && isOfContent && happens(scenario.denialRate));
@@ -221,12 +229,13 @@ export class Provider {
     return this.#sim.hasFaults ? this.fault(request) : null;
   }
 
-  /** A content that the provider has lost is tried again, with a backoff. A second server then finds it repaired. */
+  /** A content that the provider has lost is tried again, with a backoff, until that server has claimed it. */
   #isRetryOfLoss(request: string, { server }: Process): boolean {
     const harmed = [...this.#sim.oracles.harmed];
-    const isSecond = server !== this.#sim.servers[0];
-    if (/^(GET part|LIST family)/.test(request))
-      return harmed.some((file) => this.hasHead(file) && (isSecond || !this.isWhole(file)));
+    // A second server learns of a repair only by its next attempt.
+    const isDamaged = (file: File): boolean =>
+      !this.isWhole(file) || (server !== this.#sim.servers[0] && !server.ledger.claimed.has(file));
+    if (/^(GET part|LIST family)/.test(request)) return harmed.some((file) => this.hasHead(file) && isDamaged(file));
     return harmed.some(({ name }) => request.startsWith(`GET ${name}.`));
   }
 

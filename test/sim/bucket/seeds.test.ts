@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MINUTE_MS } from '../../../codec/time.ts';
+import { safety } from '../../harness/safety.ts';
 import { killAtEveryStep } from './kills.ts';
 import { type Action, Simulation, type Step } from './simulation.ts';
 
@@ -14,6 +15,14 @@ function story(...steps: Step[]): Promise<Simulation> {
 }
 
 const thenWait = (action: Action, minutes: number): Step => [action, minutes * MINUTE_MS];
+const atEviction = (...actions: Action[]): Step => [
+  (run) => {
+    run.atEviction = () => {
+      for (const action of actions) run.actions[action]();
+    };
+  },
+  0,
+];
 const stored = ({ files, provider }: Simulation): string[] =>
   [...files.values()].filter((file) => provider.hasAny(file)).map(({ name }) => name);
 
@@ -59,8 +68,14 @@ test('a content that is published again after an unanswered DELETE stays in the 
 });
 
 test('a content that is published again during its eviction stays in the bucket', async () => {
-  const run = await story('save', 'remove', 'saveAtEviction', 'skipMonth');
+  const run = await story('save', 'remove', atEviction('saveAgain'), 'skipMonth');
   assert.equal({ evictions: run.counts.evictions, stored: stored(run) }, { evictions: 0, stored: ['c0'] });
+});
+
+test('a content that is published and deleted again during its eviction gets a new undo period', async () => {
+  const expectStored = (run: Simulation): void => safety.equal(stored(run), ['c0']);
+  const run = await story('save', 'remove', atEviction('saveAgain', 'remove'), thenWait('skipMonth', 1), expectStored);
+  assert.equal(stored(run), []);
 });
 
 test('a store stops writing once a copy of its disk has started', async () => {

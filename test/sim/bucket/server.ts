@@ -100,7 +100,7 @@ export class Server {
 
   backUp(): Backup {
     const { world, log, ledger } = this;
-    return { image: snapshotOf(world.state), log: new Log(log.clusterId, log.entries), ledger: ledger.restored(0) };
+    return { image: snapshotOf(world.state), log: new Log(log.clusterId, log.entries), ledger: ledger.restored() };
   }
 
   /** Takes the trackers back to a backup. Without a new timeline, it was a copy of their data directory. */
@@ -369,7 +369,9 @@ export class Process {
     if (commit.epoch !== server.log.clusterId) throw new MtError('VERSION_CONFLICT', 'Another epoch');
     if (commit.evict.length > 0) this.#sim.onEviction();
     const reasons = commit.evict.map(({ hash }) => oracles.hasReason(server, this.#sim.fileOf(hash)));
-    const result = resultOf(server.run(this.#daemon, 'commit', payloadOfCommit(commit))) as CommitResult;
+    const result = oracles.keepingVersions(server, commit.release, () =>
+      resultOf(server.run(this.#daemon, 'commit', payloadOfCommit(commit))),
+    ) as CommitResult;
     if (result.outcome === 'applied') oracles.onCommitted(server, commit, result.kept, reasons);
     return result;
   }

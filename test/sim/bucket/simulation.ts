@@ -142,13 +142,14 @@ export class Simulation {
   withholdsEvents = false;
   /** The bucket may have objects that the first server has never heard of. */
   isIndexPartial = false;
+  /** What the member does just before the trackers apply the next eviction. */
+  atEviction: (() => unknown) | null = null;
   /** The number of events before the script ended. */
   scriptedCount = 0;
   readonly #pathsOf = new Map<File, Set<string>>();
   /** By path: the letters that stand for the blocks of its last edit. */
   readonly #blocks = new Map<string, string>();
   #violation: string | null = null;
-  #savesAtEviction = false;
   /** When a restart, an outage or a takeover last held up the archive. */
   #disturbedAtMs = 0;
 
@@ -203,8 +204,9 @@ export class Simulation {
 
   /** Called just before the trackers apply an eviction. */
   onEviction(): void {
-    if (this.#savesAtEviction) this.actions.saveAgain();
-    this.#savesAtEviction = false;
+    const act = this.atEviction;
+    this.atEviction = null;
+    act?.();
   }
 
   /** The operator keeps the log of a server whose archive is ahead, in a new timeline. */
@@ -248,7 +250,11 @@ export class Simulation {
     },
     saveAgain: () => this.files.size > 0 && this.#save(this.prng.pick([...this.files.values()].slice(-3))),
     saveAtEviction: () => {
-      this.#savesAtEviction = true;
+      this.atEviction = () => {
+        this.actions.saveAgain();
+        // In half of the cases the content may be deleted again at once.
+        if (this.events.count % 2 === 0) this.#remove(this.scenario.paths?.[0] ?? PATHS[0]!);
+      };
     },
     remove: () => this.#remove(this.#somePath()),
     move: () => {
@@ -353,6 +359,9 @@ export class Simulation {
         server.disk = { written: server.backedUpIndex!, flushed: server.backedUpIndex! };
         server.incarnation = { shown: new Set(), isFresh: false };
         this.isIndexPartial = true;
+        // Only a later segment in the bucket can show that the trackers went back, and so begin the undo periods again.
+        if (!server.log.isBehind(this.provider.objects))
+          server.ledger.currentAt = new Map(server.backup!.ledger.currentAt);
         // That index counts what was deleted since, until its next listing.
         for (const file of this.files.values()) if (!this.provider.isWhole(file)) this.oracles.harmed.add(file);
       });
@@ -388,7 +397,7 @@ export class Simulation {
     const server = this.#server;
     this.trace('the faults end');
     this.hasFaults = false;
-    this.#savesAtEviction = false;
+    this.atEviction = null;
     provider.isDown = false;
     provider.refusesSegments = false;
     this.withholdsEvents = false;
