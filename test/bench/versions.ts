@@ -4,12 +4,15 @@
 //
 //   --only csv,xml   these histories. By default all run except `large`, a file of 5 GB, which needs 15 GB of disk
 //   --scale 1        multiplies their sizes. SEED=7 draws other histories
-//   --only reads     instead, reads a file of 10 MiB through a link and the drive, from a store that has just started
+//   --only reads     instead, reads files of 8 MiB in each format, from a store that has just started
 //   --delay-ms 30    the bucket's delay for each request of those reads
+//   --cases link     only the reads whose title has this text
+//   --rounds 5       how often each of them is measured
 import { execFileSync, spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../cli/client/daemon-client.ts';
@@ -32,6 +35,8 @@ const { values } = parseArgs({
   options: {
     only: { type: 'string' },
     scale: { type: 'string', default: '1' },
+    cases: { type: 'string', default: '' },
+    rounds: { type: 'string', default: '5' },
     'delay-ms': { type: 'string', default: '30' },
   },
 });
@@ -41,7 +46,7 @@ const RATIO_MAX = 1.03;
 const SAMPLE_MS = 50;
 const WAIT = { signal: new AbortController().signal, unbounded: true };
 const RESTIC_PASSWORD = 'bench';
-const READ_FILE_SIZE = 10 * MIB;
+const READ_FILE_SIZE = 8 * MIB;
 const RANGE_SIZE = 64 * 1024;
 
 interface Site {
@@ -196,58 +201,117 @@ async function measureHistory(name: string, { team, bucket, daemon }: Site): Pro
   printRow(['', 'restic', '', ...cellsOf(resticBucket.storedBytes, restic)]);
 }
 
-/** Each read is of a file of its own, which only the bucket has, so that no cache helps. */
-async function measureReads({ team, bucket, daemon }: Site): Promise<void> {
-  const { bob, server } = team;
-  const draw = new Draws(`${SEED} reads`);
-  const contentOf = (): Buffer => Buffer.from(draw.noise(READ_FILE_SIZE / 2).toString('hex'));
-  const files = Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((name) => [name, contentOf()]));
-  writeFiles(bob.path('Team'), files);
-  await settle(daemon);
-  const urls: Record<string, string> = {};
-  for (const name of ['a', 'b', 'c'])
-    urls[name] = (await bob.ok<{ download_url: string }>('link', 'lab', name)).download_url;
-  await server.text('offsite', 'run');
+/** Draws a file for each way in which the bucket stores one. Format 1 needs an incompressible file of at most 8 MiB. */
+const READ_FILES: Record<string, (draw: Draws) => Buffer> = {
+  'format 1': (draw) => draw.noise(READ_FILE_SIZE),
+  'fine parts': (draw) => Buffer.from(draw.noise(READ_FILE_SIZE / 2).toString('hex')),
+  'coarse parts': (draw) => draw.noise(READ_FILE_SIZE + 1),
+};
 
-  const measure = async (what: string, work: () => Promise<unknown>): Promise<void> => {
-    const costs = new Costs();
-    const beganMs = performance.now();
-    await bucket.meter(costs, work);
-    const traffic = `${costs.requests[0]} requests, ${(costs.downloadedBytes / MB).toFixed(2)} MB`;
-    console.log(`${what.padEnd(36)}${((performance.now() - beganMs) / 1_000).toFixed(2).padStart(7)} s, ${traffic}`);
+/** A way to read a range of a file. */
+interface ReadCase {
+  readonly title: string;
+  readonly first: number;
+  readonly length: number;
+  readonly isLinked?: boolean;
+  read(file: ReadFile): Promise<Uint8Array>;
+}
+
+interface ReadFile extends Pick<ReadCase, 'first' | 'length'> {
+  readonly name: string;
+  readonly url: string | null;
+}
+
+function readCasesOf({ team: { bob } }: Site, drive: DirectDrive): ReadCase[] {
+  const output = bob.path('read');
+  const fromLink = async ({ url, first, length }: ReadFile): Promise<Uint8Array> => {
+    const range = `${first}-${first + length - 1}`;
+    await runTool('curl', ['-sS', '--fail', '--insecure', '--range', range, '--output', output, url!]);
+    return readFileSync(output);
   };
-  await bob.ok('free', 'lab', 'a', 'b', 'c', 'd', 'e', 'f');
+  const rangeFromDrive = async ({ name, first, length }: ReadFile): Promise<Uint8Array> => {
+    const handle = await drive.open(`lab/${name}`);
+    return await drive.files.read(handle, { first, length }).finally(() => drive.files.release(handle));
+  };
+  const download = async ({ name }: ReadFile): Promise<Uint8Array> => {
+    const path = bob.path(`download ${dirname(name)}`);
+    await bob.ok('download_file', 'lab', name, path);
+    return readFileSync(path);
+  };
+  const range = { first: READ_FILE_SIZE / 2 + 8 * RANGE_SIZE, length: RANGE_SIZE };
+  const whole = { first: 0, length: READ_FILE_SIZE };
+  return [
+    { title: '64 KiB through the drive', ...range, read: rangeFromDrive },
+    { title: '8 MiB through the drive', ...whole, read: ({ name }) => drive.read(`lab/${name}`) },
+    { title: '64 KiB through a link', ...range, isLinked: true, read: fromLink },
+    { title: '8 MiB through a link', ...whole, isLinked: true, read: fromLink },
+    { title: 'mt download_file of 8 MiB', ...whole, read: download },
+  ];
+}
+
+/** Reads each file once, so that no cache has it. The formats take turns, so that they meet the same conditions. */
+async function measureReads(site: Site): Promise<void> {
+  const { team, bucket, daemon } = site;
+  const { bob, server } = team;
+  // The drive's core, with the timeout of `mt mount`, and without the kernel.
+  using drive = closing(new DirectDrive(daemon.socketPath, { kind: 'all' }, 10_000));
+  const cases = readCasesOf(site, drive).filter(({ title }) => title.includes(values.cases));
+  const formats = Object.keys(READ_FILES);
+  const row = cases.flatMap((readCase) => formats.map((format) => ({ ...readCase, format })));
+  // The first reads connect to the store, and do not count.
+  const warmUps = row.filter(({ length, format }) => length > RANGE_SIZE && format === 'fine parts');
+  const planned = [...warmUps, ...Array.from({ length: Number(values.rounds) }, () => row).flat()];
+  // The drive reads ahead in a directory, so each file has its own.
+  const reads = planned.map((read, index) => ({ ...read, name: `${index}/file`, url: null as string | null }));
+
+  const draw = new Draws(`${SEED} reads`);
+  const digests = new Map<string, string>();
+  for (const { name, format, first, length } of reads) {
+    const bytes = READ_FILES[format]!(draw);
+    writeFiles(bob.path('Team'), { [name]: bytes });
+    digests.set(name, hash('sha256', bytes.subarray(first, first + length)));
+  }
+  await settle(daemon);
+  for (const read of reads.filter(({ isLinked }) => isLinked))
+    read.url = (await bob.ok<{ download_url: string }>('link', 'lab', read.name)).download_url;
+  await server.text('offsite', 'run');
+  await bob.ok('free', 'lab', ...reads.map(({ name }) => name));
   await server.ok('server', 'stop');
   await server.ok('server', 'start');
   await settle(daemon);
 
-  const fromLink = async (name: string, first: number, length: number): Promise<void> => {
-    const range = `${first}-${first + length - 1}`;
-    const output = bob.path('read');
-    await runTool('curl', ['-sS', '--fail', '--insecure', '--range', range, '--output', output, urls[name]!]);
-    assert.ok(readFileSync(output).equals(files[name]!.subarray(first, first + length)), 'the link gave wrong bytes');
-  };
-  // The drive's core, with the timeout of `mt mount`, and without the kernel.
-  const drive = new DirectDrive(daemon.socketPath, { kind: 'all' }, 10_000);
-  const rangeFromDrive = async (name: string): Promise<void> => {
-    const handle = await drive.open(`lab/${name}`);
-    const bytes = await drive.files.read(handle, { first: 5 * MIB, length: RANGE_SIZE });
-    assert.ok(files[name]!.subarray(5 * MIB, 5 * MIB + RANGE_SIZE).equals(bytes), 'the drive gave wrong bytes');
-    drive.files.release(handle);
-  };
-  try {
-    // The first reads also connect to the store.
-    await fromLink('a', 0, RANGE_SIZE);
-    await rangeFromDrive('d');
-    bucket.s3.delayMs = Number(values['delay-ms']);
-    await measure('64 KiB through the drive', () => rangeFromDrive('e'));
-    await measure('10 MiB through the drive', async () => assert.ok((await drive.read('lab/f')).equals(files.f!)));
-    await measure('64 KiB through a link', () => fromLink('b', 5 * MIB, RANGE_SIZE));
-    await measure('10 MiB through a link', () => fromLink('c', 0, READ_FILE_SIZE));
-    await measure('mt free of such a file', () => bob.ok('free', 'lab', 'g'));
-  } finally {
-    drive.close();
+  const results: { key: string; seconds: number; requestCount: number }[] = [];
+  for (const [index, read] of reads.entries()) {
+    const isMeasured = index >= warmUps.length;
+    bucket.s3.delayMs = isMeasured ? Number(values['delay-ms']) : 0;
+    const costs = new Costs();
+    let seconds = 0;
+    await bucket.meter(costs, async () => {
+      const beganMs = performance.now();
+      const bytes = await read.read(read);
+      seconds = (performance.now() - beganMs) / 1_000;
+      assert.is(hash('sha256', bytes.subarray(0, read.length)), digests.get(read.name), `${read.title}: wrong bytes`);
+    });
+    if (isMeasured) results.push({ key: `${read.title}, ${read.format}`, seconds, requestCount: costs.requests[0]! });
   }
+
+  console.log('The median, the least and the most of all rounds:');
+  for (const [key, rounds] of Map.groupBy(results, (result) => result.key)) {
+    const seconds = spreadOf(
+      rounds.map((round) => round.seconds),
+      3,
+    );
+    const requests = spreadOf(
+      rounds.map((round) => round.requestCount),
+      0,
+    );
+    console.log(`${key.padEnd(42)}${seconds} s, ${requests} requests`);
+  }
+}
+
+function spreadOf(numbers: readonly number[], digits: number): string {
+  const sorted = numbers.toSorted((a, b) => a - b).map((number) => number.toFixed(digits));
+  return `${sorted[sorted.length >> 1]} (${sorted[0]} to ${sorted.at(-1)})`;
 }
 
 const names = values.only?.split(',') ?? Object.keys(HISTORIES).filter((name) => name !== 'large');

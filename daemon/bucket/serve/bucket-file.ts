@@ -1,5 +1,5 @@
-// A content in the bucket, opened for a swarm. A swarm reads one frame at a time, so consecutive reads widen a window
-// of requests ahead of them.
+// A content in the bucket, opened for a swarm. A swarm reads one frame at a time, so it announces the ranges that wait,
+// and consecutive ranges widen a window of requests ahead of them. A single small read loads only its own blocks.
 import { LRUCache } from 'lru-cache';
 import type { FileAttributes } from '../../base/system/attributes.ts';
 import type { PieceFileContent } from '../../storage/disk/piece-file.ts';
@@ -65,9 +65,14 @@ export class BucketFile implements RemoteFile {
       if (block instanceof Promise) copies.push(block.then(copy));
       else copy(block);
     }
-    for (let unit = Math.floor(position / READ_SIZE); unit * READ_SIZE < position + size; unit++)
-      this.#readAhead(unit, position + size);
+    this.#noteUse(position, position + size);
     return copies.length === 0 ? null : this.#finish(copies);
+  }
+
+  expect(position: number, size: number): void {
+    const { cache, blocksIn } = this.#parts;
+    for (const block of blocksIn(position, position + size)) if (!cache.readAhead(block)) return;
+    this.#noteUse(position, position + size);
   }
 
   async tryRead(into: Uint8Array, position: number): Promise<boolean> {
@@ -99,13 +104,18 @@ export class BucketFile implements RemoteFile {
     throw failed.reason;
   }
 
-  /** Requests the rest of a unit from a position on, and the units that its streak justifies. */
+  #noteUse(start: number, end: number): void {
+    for (let unit = Math.floor(start / READ_SIZE); unit * READ_SIZE < end; unit++) this.#readAhead(unit, end);
+  }
+
+  /** If a unit continues a streak, requests its rest from a position on, and the units that the streak justifies. */
   #readAhead(index: number, position: number): void {
     if (this.#recent.has(index)) return;
     const { cache, blocksIn } = this.#parts;
     const atMs = performance.now();
     const streak = (this.#recent.peek(index - 1)?.streak ?? -1) + 1;
     this.#recent.set(index, { streak, atMs });
+    if (streak === 0) return;
 
     const usedCount = [...this.#recent.values()].filter((used) => atMs - used.atMs < AHEAD_MS).length;
     const count = Math.min(AHEAD_UNITS_MAX, 2 * streak, 2 * usedCount);

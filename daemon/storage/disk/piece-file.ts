@@ -38,6 +38,8 @@ export interface PieceFileContent {
 /** What a swarm needs of a content that it only uploads. */
 export interface ServedFile extends Pick<PieceFile, 'content' | 'readQuickly' | 'tryRead' | 'attributes' | 'close'> {
   locate(piece: number): Pick<PieceLocation, 'position' | 'size'>;
+  /** Announces a range that a receiver has requested, so that remote storage loads it before its turn. */
+  expect?(position: number, size: number): void;
 }
 
 export class PieceFile {

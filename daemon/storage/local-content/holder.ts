@@ -60,6 +60,7 @@ export interface RemoteCopy {
 export type SmallRead = { readonly bytes: Buffer; readonly attributes: FileAttributes } | 'absent' | 'unavailable';
 
 export interface RemoteFile extends ServedFile {
+  expect(position: number, size: number): void;
   /** While a read waits, a count that rises as bytes arrive from the remote storage. Otherwise null. */
   readonly comingBytes: number | null;
   /**

@@ -59,6 +59,10 @@ class OpeningFile implements RemoteFile {
     return this.#opening.then((file) => file.readQuickly(...range) ?? undefined);
   }
 
+  expect(position: number, size: number): void {
+    this.#opening.then((file) => file.expect(position, size)).catch(() => {});
+  }
+
   tryRead(into: Uint8Array, position: number): Promise<boolean> {
     return this.#opening.then(
       (file) => file.tryRead(into, position),

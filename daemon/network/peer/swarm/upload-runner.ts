@@ -19,6 +19,9 @@ const BLOCKED_MS = 20;
 /** A file up to this size passes bulk uploads. So do this many bytes of a delta or a read. */
 const URGENT_BYTES_MAX = 8 * 1024 * 1024;
 
+/** Remote storage learns of this much of a receiver's queue, so that a slow receiver holds little memory. */
+const ANNOUNCED_BYTES_MAX = 4 * 1024 * 1024;
+
 /** Bytes of one piece that are still to be read. */
 interface Range {
   readonly piece: number;
@@ -101,8 +104,7 @@ export class UploadRunner {
     if (!lane) return;
     const pieces = Array.from({ length: order.count ?? 1 }, (_, i) => order.piece + i);
     const ranges = pieces.flatMap((piece) => rangesOf(order, piece, this.#options.file.locate(piece).size));
-    lane.jobs.push({ order, pieces: new Set(pieces), ranges });
-    this.#pump(lane);
+    this.#enqueue(lane, { order, pieces: new Set(pieces), ranges });
   }
 
   /** Sends byte ranges of a piece, bypassing the policy. */
@@ -113,8 +115,7 @@ export class UploadRunner {
       return lane.connection.fail(new MtError('PROTOCOL', 'parts: too many questions at once'));
     }
     const ranges = parts.map(([offset, size]) => ({ piece, offset, end: offset + size }));
-    lane.jobs.push({ order: null, pieces: new Set(), ranges });
-    this.#pump(lane);
+    this.#enqueue(lane, { order: null, pieces: new Set(), ranges });
   }
 
   stop(neighbour: NeighbourId, piece: number): void {
@@ -130,6 +131,22 @@ export class UploadRunner {
 
   close(): void {
     for (const neighbour of [...this.#lanes.keys()]) this.onPeerDisconnected(neighbour);
+  }
+
+  #enqueue(lane: Lane, job: Job): void {
+    const { file } = this.#options;
+    if (file.expect) {
+      let queuedBytes = lane.jobs
+        .flatMap(({ ranges }) => ranges)
+        .reduce((sum, { offset, end }) => sum + end - offset, 0);
+      for (const { piece, offset, end } of job.ranges) {
+        if (queuedBytes >= ANNOUNCED_BYTES_MAX) break;
+        file.expect(file.locate(piece).position + offset, Math.min(end - offset, ANNOUNCED_BYTES_MAX - queuedBytes));
+        queuedBytes += end - offset;
+      }
+    }
+    lane.jobs.push(job);
+    this.#pump(lane);
   }
 
   #pump(lane: Lane): void {

@@ -3,6 +3,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Bucket } from '../../../../daemon/bucket/objects/bucket.ts';
+import { type Format, HEADED, SEGMENTED } from '../../../../daemon/bucket/objects/format.ts';
+import type { GroupObjects } from '../../../../daemon/bucket/objects/group-objects.ts';
 import { BucketReads } from '../../../../daemon/bucket/serve/bucket-reads.ts';
 import type { WantedContent } from '../../../../daemon/network/flow/folder-ports.ts';
 import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
@@ -10,7 +12,7 @@ import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
 import { failureOf } from '../../../harness/drive.ts';
 import { withClock } from '../../../harness/mock-clock.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
-import { LAB, MemoryStorage, MiB, noise, sampleOf } from '../objects/contents.ts';
+import { LAB, MemoryStorage, MiB, noise, type Sample, sampleOf } from '../objects/contents.ts';
 
 const test = suite('a slow bucket');
 const CONTENT = noise(2 * MiB + 1);
@@ -29,7 +31,14 @@ interface Scene {
   wait(ms: number): Promise<void>;
 }
 
-function slowTest(title: string, body: (scene: Scene) => Promise<void>): void {
+/** Stores a sample in parts of a fine family. */
+async function putParts({ headed }: GroupObjects, sample: Sample): Promise<void> {
+  const place = { family: '0f'.repeat(16), isCoarse: false, salt: '01'.repeat(8), mayHaveParts: false };
+  const hooks = { requireOwner: async () => {}, beforeHead: () => {}, onUnanswered: () => {} };
+  await headed.putParts(sample.content, { ...sample, ...place, ...hooks, earlier: null });
+}
+
+function slowTest(title: string, body: (scene: Scene) => Promise<void>, format: Format = SEGMENTED): void {
   const run = async (elapse: (ms: number) => void): Promise<void> => {
     const world = new DataPlaneWorld();
     const store = await world.daemon('store');
@@ -37,12 +46,12 @@ function slowTest(title: string, body: (scene: Scene) => Promise<void>): void {
     const storage = new MemoryStorage();
     const objects = new Bucket(storage, Buffer.alloc(32)).group(LAB);
     const sample = sampleOf(CONTENT, 65_536);
-    await objects.segmented.put(sample.content, sample);
+    await (format === SEGMENTED ? objects.segmented.put(sample.content, sample) : putParts(objects, sample));
     const wanted = store.sync('large', CONTENT);
     store.folder.contents.clear();
     const reads = new BucketReads();
     const ports = { attributes: () => null, onError: () => {} };
-    Object.assign(store.folder, { findRemote: () => reads.copyOf(objects, sample.content, ports) });
+    Object.assign(store.folder, { findRemote: () => reads.copyOf(objects, { ...sample.content, format }, ports) });
 
     let waitingCount = 0;
     let isOver = false;
@@ -69,14 +78,16 @@ function slowTest(title: string, body: (scene: Scene) => Promise<void>): void {
   test(title, withClock(run));
 }
 
-/** Reads the whole content as the drive does. @returns 'success' or the error's code. */
-async function read({ bob, wanted: { fileName, hash } }: Scene): Promise<string> {
+/** Reads the content as the drive does. @returns 'success' or the error's code. */
+async function read({ bob, wanted: { fileName, hash } }: Scene, first = 0, length = CONTENT.length) {
   const reader = new Reader(new SliceCache({ directory: bob.path('cache'), sizeBytesMax: 0, log: bob.fetching.log }));
   const access = { fetching: bob.fetching, paths: { listHolders: async () => [] } as never };
   const wait = { signal: new AbortController().signal, timeoutMs: DRIVE_TIMEOUT_MS };
-  const range = { first: 0, length: CONTENT.length };
+  const range = { first, length };
   const reading = reader.readBytes(access, { groupId: GROUP, fileName, hash }, range, wait);
-  return await failureOf(reading.then((bytes) => assert.ok(bytes.equals(CONTENT)))).finally(() => reader.close());
+  return await failureOf(
+    reading.then((bytes) => assert.ok(bytes.equals(CONTENT.subarray(first, first + length)))),
+  ).finally(() => reader.close());
 }
 
 /** Returns how many of `count` copies a store confirms that needs `frameMs` for each frame. */
@@ -96,6 +107,32 @@ for (const answerMs of [3_000, 6_000]) {
     assert.is(await read(scene), 'success');
   });
 }
+
+const partsTest = (title: string, body: (scene: Scene) => Promise<void>): void => slowTest(title, body, HEADED);
+
+partsTest('a download of parts outlasts a bucket that takes 3000 ms for each answer', async (scene) => {
+  scene.storage.before = () => scene.wait(3_000);
+  await scene.bob.download('large').answer;
+  assert.ok(scene.bob.read('large').equals(CONTENT));
+});
+
+partsTest('a read of 64 KiB requests only the head and its own part', async (scene) => {
+  scene.storage.log.length = 0;
+  assert.is(await read(scene, 0, 65_536), 'success');
+  assert.is(scene.storage.log.length, 2);
+});
+
+partsTest('the parts of a long read are requested together', async (scene) => {
+  let runningCount = 0;
+  let batchCount = 0;
+  scene.storage.before = async () => {
+    if (runningCount++ === 0) batchCount++;
+    await scene.wait(3_000);
+    runningCount--;
+  };
+  assert.is(await read(scene), 'success');
+  assert.is(batchCount, 2, 'the head, and then all parts');
+});
 
 slowTest('a read fails before a bucket that is silent for half a minute answers', async (scene) => {
   let isAnswered = false;
