@@ -86,7 +86,7 @@ What stays: If another path has the same content, that content stays, and the co
     const text = [
       ...lines,
       ...(about?.stored === 'on' ? aboutBucket() : []),
-      `To wait until every computer has deleted its copies, run on one that syncs the group: mt wait ${group_id} --everyone`,
+      `To wait until the computers that sync the group have deleted their copies, run on one of them: mt wait ${group_id} --everyone`,
       // Only the server knows whether there are any.
       `${hasDocument('offsite') ? 'The off-site copies' : 'If the server makes off-site copies, they'} keep it until they expire. To delete it there now, run on the server: mt offsite run, then mt offsite forget --before now`,
     ].join('\n');

@@ -19,6 +19,8 @@ With --for or --everyone, it also waits for the changes that those computers are
 
 --everyone also waits until this computer's files have a second copy, and warns of the files that no computer will fetch. A store or a folder on a write-back mount does not count as a copy, so waiting for one ends with NEEDS_ATTENTION.
 
+After a purge, --everyone also waits until a running gateway has deleted its copies.
+
 There is no time limit unless you give --timeout. If only a person can unblock the folder, the command fails with NEEDS_ATTENTION, and says why.
 
 A file that was once ignored, and now waits for your confirmation, only causes a warning. But the command fails if that file keeps the group's file of the same path from being fetched.`;

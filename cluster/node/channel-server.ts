@@ -88,6 +88,10 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
     },
     pass_call: ({ to, call }) => ({ heard: requireMember().context.calls.deliver(to, call, from.number) }),
     note_fetch: (call) => requireMember().context.fetchHints.noteAsLeader(call),
+    report_gateways: ({ gateways }) => {
+      requireMember().context.gatewayPurges.recordReport(gateways, performance.now());
+      return {};
+    },
     report_reach: ({ reaches }) => {
       requireMember().context.reaches.recordReport(reaches, performance.now());
       return {};

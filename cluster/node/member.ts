@@ -33,6 +33,7 @@ import { Reconciler } from './membership/reconciler.ts';
 import { Upgrade } from './membership/upgrade.ts';
 import { CallForwarder } from './presence/calls.ts';
 import { FetchHints } from './presence/fetch-hints.ts';
+import { GatewayPurges } from './presence/gateway-purges.ts';
 import { Leases } from './presence/leases.ts';
 import { ReachabilityCache } from './presence/reaches.ts';
 import { Relays } from './presence/relays.ts';
@@ -166,6 +167,7 @@ export class Member {
       medianClock,
       leases,
       reaches,
+      gatewayPurges: new GatewayPurges(),
       calls: new CallForwarder(channels),
       fetchHints: new FetchHints({ engine, channels, leases, reaches }),
       relays: new Relays(),
@@ -324,9 +326,9 @@ export class Member {
     this.#committedMembership = appliedMembership;
   }
 
-  /** Sends the daemons' leases and reachability to the other trackers. */
+  /** Sends the daemons' leases and reachability, and the gateways' progress, to the other trackers. */
   #reportPresence(): void {
-    const { leases, reaches } = this.context;
+    const { leases, reaches, gatewayPurges } = this.context;
     const others = [...this.#options.channels.all].flatMap(({ rpc }) => rpc ?? []);
     const call = { timeoutMs: REPORT_MS };
     for (const report of leases.takeReports(LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX)) {
@@ -335,6 +337,8 @@ export class Member {
     for (const rows of reaches.takeReports(REACHES_PER_REPORT_MAX)) {
       for (const rpc of others) rpc.call('report_reach', { reaches: rows }, call).catch(() => {});
     }
+    const gateways = gatewayPurges.takeReport();
+    if (gateways.length > 0) for (const rpc of others) rpc.call('report_gateways', { gateways }, call).catch(() => {});
   }
 
   /**

@@ -161,6 +161,12 @@ export const channelApi = {
     result: nothing,
   },
 
+  /** Reports how far the gateways have deleted purged content, after each of their heartbeats. */
+  report_gateways: {
+    params: v.strictObject({ gateways: v.array(v.tuple([fingerprintSchema, countSchema])) }),
+    result: nothing,
+  },
+
   /** Reports daemons' additional addresses and sites: when they change, and periodically otherwise. */
   report_reach: {
     params: v.strictObject({

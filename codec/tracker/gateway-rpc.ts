@@ -314,7 +314,12 @@ export function gatewayMethods<L extends v.GenericSchema>(located: L) {
 
     /** Renews the leases of the caller's spools. If one is not `online`, the gateway must `resume_spools`. */
     gateway_heartbeat: method(
-      { address: addressSchema, reach: reachSchema },
+      {
+        address: addressSchema,
+        reach: reachSchema,
+        /** The last `purge_index` for which the gateway has deleted its copies. Since protocol 14. */
+        emptied_index: v.optional(countSchema),
+      },
       {
         now: countSchema,
         seen: ipAddressSchema,

@@ -509,6 +509,8 @@ export const treeReads = {
       had_watch_rules: v.boolean(),
       /** Equal to `had_watch_rules`, for daemons of protocol 13 and below. */
       has_offline_watch: v.boolean(),
+      /** A running gateway has not yet deleted its copies of what the group has purged. */
+      is_gateway_purging: v.optional(v.literal(true)),
       devices: v.array(
         v.strictObject({
           user_id: idSchema,

@@ -130,6 +130,7 @@ export async function startGateway(
   void spool.synced.follow(presence);
   const onStranded = (uploads: readonly StrandedUpload[]) => recordStranded(args.dataDir, uploads);
   const drain = new Drain({ spool, client, peers, presence, requestProof, log, onStranded });
+  presence.emptiedIndex = () => Math.min(settings.get('purge_index') ?? 0, drain.purgeIndex ?? Number.MAX_SAFE_INTEGER);
   const cache = new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log });
   const reader = new Reader(cache);
   const reports = new DownloadReports(client, log);
@@ -189,7 +190,8 @@ export async function startGateway(
       presence.close();
       await reports.close();
       await Promise.all([drain.close(), sweeping, browsers.close(), peers.close(), client.close()]);
-      await spool.close();
+      // The next start would empty the cache, and no purge reaches it until then.
+      await Promise.all([spool.close(), cache.drop(() => true)]);
       dataDir.close();
     },
   };

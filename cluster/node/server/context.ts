@@ -12,6 +12,7 @@ import type { LogClock } from '../membership/log-clock.ts';
 import type { MedianClock } from '../membership/median-clock.ts';
 import type { CallForwarder } from '../presence/calls.ts';
 import type { FetchHints } from '../presence/fetch-hints.ts';
+import type { GatewayPurges } from '../presence/gateway-purges.ts';
 import type { Leases } from '../presence/leases.ts';
 import type { ReachabilityCache } from '../presence/reaches.ts';
 import type { Relays } from '../presence/relays.ts';
@@ -47,6 +48,7 @@ export interface ServerContext {
   readonly medianClock: MedianClock;
   readonly leases: Leases;
   readonly reaches: ReachabilityCache;
+  readonly gatewayPurges: GatewayPurges;
   readonly calls: CallForwarder;
   readonly fetchHints: FetchHints;
   readonly relays: Relays;

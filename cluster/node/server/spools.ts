@@ -65,8 +65,11 @@ export const spoolHandlers = {
     return proposeAs(context, caller, 'name_visitor', payload);
   }),
 
-  gateway_heartbeat: afterBarrier((context, caller, { address, reach }) => {
+  gateway_heartbeat: afterBarrier((context, caller, { address, reach, emptied_index }) => {
     const { gateway } = context.state();
+    // Only a recorded key may delay `mt wait`.
+    if (emptied_index !== undefined && gateway.keys?.includes(caller.fingerprint))
+      context.gatewayPurges.heartbeat([caller.fingerprint, emptied_index], performance.now());
     const spools = gateway.spoolsOf(caller.fingerprint).map((spool) => {
       const online = spool.online && formatAddress(addressOf(spool)) === formatAddress(address);
       if (online) context.leases.heartbeat(spool.id, spool.epoch, { downloads: [], shortfalls: [] }, performance.now());

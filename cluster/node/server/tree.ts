@@ -67,9 +67,14 @@ export const treeHandlers: HandlerTable<'commit' | 'locate_holders' | keyof type
   check_past: reading(checkPast),
   list_past: reading(listPast),
   check_contents: readingWithDamage(checkContents),
-  list_devices: reading((state, actor, params, { medianClock, leases }) => ({
-    ...listDevices(state, actor, params, medianClock.nowMs()),
-    ...sendersOf(state, actor, params.group_id, leases.downloadsOf),
-  })),
+  list_devices: reading((state, actor, params, { medianClock, leases, gatewayPurges }) => {
+    const devices = listDevices(state, actor, params, medianClock.nowMs());
+    const purges = { ofGroup: state.groups.get(params.group_id)?.tree?.purged ?? 0, ofAll: state.gateway.purgeIndex };
+    return {
+      ...devices,
+      ...sendersOf(state, actor, params.group_id, leases.downloadsOf),
+      ...(gatewayPurges.isPending(purges, performance.now()) && { is_gateway_purging: true as const }),
+    };
+  }),
   watch_tree: watchTree,
 };

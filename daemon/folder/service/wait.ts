@@ -141,7 +141,8 @@ class Wait {
       // One computer of a named member is enough. Otherwise every computer must have it.
       const isReached = devices && (userId === null ? behind.length === 0 : behind.length < devices.length);
       const takers = isReached && everyone && !(answer instanceof MtError) ? takersOfOnlyCopies(answer) : [];
-      if (isReached && takers.length === 0 && !(answer instanceof MtError)) {
+      const awaitsGateway = isReached && everyone && !(answer instanceof MtError) && answer.is_gateway_purging;
+      if (isReached && takers.length === 0 && !awaitsGateway && !(answer instanceof MtError)) {
         const reached = devices.filter((device) => hasRevision(device, revision));
         requireCounted(reached, this.#request);
         return answer.revision;
@@ -168,6 +169,9 @@ class Wait {
       if (takers.length > 0) {
         this.#awaitsOffline = false;
         this.#behind = `some files are only on this computer, and ${namesOf(takers)} is still syncing`;
+      } else if (awaitsGateway) {
+        this.#awaitsOffline = false;
+        this.#behind = 'the gateway is still deleting its copies of purged files';
       } else if (devices) {
         this.#awaitsOffline = behind.some(({ online }) => !online);
         this.#behind =

@@ -18,6 +18,8 @@ interface PresenceDeps extends GatewayCore {
 export class Presence {
   /** Why the last heartbeat failed; null if it did not. */
   problem: MtError | null = new MtError('TRACKER_UNREACHABLE', 'No tracker has answered yet');
+  /** Returns the last `purge_index` for which this gateway has deleted its copies. */
+  emptiedIndex: () => number = () => 0;
   readonly #deps: PresenceDeps;
   readonly #closing = new AbortController();
   #next = Promise.withResolvers<HeartbeatResponse>();
@@ -56,7 +58,8 @@ export class Presence {
     const { addresses } = peers;
     const wait = { timeoutMs: HEARTBEAT_MS, signal: this.#closing.signal };
     const reach = { addresses: [...addresses.others] };
-    const answer = await client.read('gateway_heartbeat', { address: addresses.main, reach }, wait);
+    const report = { address: addresses.main, reach, emptied_index: this.emptiedIndex() };
+    const answer = await client.read('gateway_heartbeat', report, wait);
     client.clock.recordSample(answer.now);
     trackerList.update(answer.trackers);
     addresses.setObservedAddress(answer.seen);

@@ -35,6 +35,8 @@ interface DrainDeps extends GatewayCore {
 }
 
 export class Drain {
+  /** The `purge_index` with which the last complete pass began; null before the first. */
+  purgeIndex: number | null = null;
   readonly #deps: DrainDeps;
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
@@ -67,9 +69,10 @@ export class Drain {
     const staleClaims = new StaleClaims(spool, client);
     while (!signal.aborted) {
       try {
-        const { spools } = await unlessAborted(presence.nextResponse(), signal);
+        const { spools, purge_index } = await unlessAborted(presence.nextResponse(), signal);
         const beganMs = performance.now();
         await this.#pass(spools.map(({ user_id }) => user_id));
+        this.purgeIndex = purge_index;
         for (const { user_id } of spools) await staleClaims.release(user_id, signal);
         for (const { user_id } of spools) if (!spool.hasAnyOf(user_id)) await client.command('end_spool', { user_id });
         await sleep(Math.min((performance.now() - beganMs) * REST_FACTOR, REST_MS_MAX), null, { signal });

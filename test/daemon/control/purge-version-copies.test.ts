@@ -6,8 +6,9 @@ import * as assert from 'uvu/assert';
 import { mtHere } from '../../cli/run-mt.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
+import { LocalGateway } from '../gateway/local-gateway.ts';
 import type { LocalMember } from '../local-team.ts';
-import { ann, bob, cat, group_id, mt, purge, save, settle, suiteWithTeam, sync } from './purging-team.ts';
+import { ann, bob, cat, group_id, mt, purge, save, settle, suiteWithTeam, sync, team } from './purging-team.ts';
 
 const test = suiteWithTeam('the copies of purged earlier versions');
 
@@ -44,6 +45,32 @@ test("a reader's cache loses the purged version, and keeps the one that stays", 
 
   const again = await mt('purge', group_id, 'f', '--earlier-versions', '--keep', '1', '--yes');
   assert.match(again.stdout, 'Purged none of the listed versions of f.');
+});
+
+test("a wait for everyone ends only once the gateway's cache has lost the purged version", async () => {
+  await Promise.all([sync(ann), sync(bob)]);
+  const cached = (): string[] => readdirSync(join(team.dir, 'gateway/cache'));
+  const gateway = await LocalGateway.start(team);
+  const linkAndRead = async (text: string): Promise<string> => {
+    const { download_url } = JSON.parse((await mt('link', group_id, 'f', '--json')).stdout);
+    const isCached = async () => (await gateway.read(download_url))?.toString() === text && cached().length > 0;
+    await until('the gateway has cached the version', isCached);
+    return download_url;
+  };
+  try {
+    await save('f', 'secret');
+    const url = await linkAndRead('secret');
+    await save('f', 'clean');
+    await purge('f');
+    safety.is(await gateway.read(url), null);
+
+    await ann.call('wait_for_folder', { group_id, everyone: true });
+    safety.equal(cached(), []);
+    await linkAndRead('clean');
+  } finally {
+    await gateway.close();
+  }
+  safety.equal(cached(), [], 'no purge reaches a gateway that has stopped');
 });
 
 test("another file's version stays readable if its only copy was archived as the purged file's", async () => {

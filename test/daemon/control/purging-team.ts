@@ -11,7 +11,7 @@ import { type LocalMember, LocalTeam } from '../local-team.ts';
 
 speedUpSchedules(20);
 
-let team: LocalTeam;
+export let team: LocalTeam;
 export let ann: LocalMember;
 export let bob: LocalMember;
 export let cat: LocalMember;

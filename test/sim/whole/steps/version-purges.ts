@@ -55,6 +55,9 @@ export const VERSION_PURGE_STEPS: StepKinds = {
   }),
 };
 
+/** A wait for everyone includes the gateway, which needs three heartbeats after a purge. */
+const GATEWAY_PURGE_MS = 10_000;
+
 async function versionsByName({ group }: World): Promise<Map<string, readonly Version[]>> {
   const versions = new Map<string, readonly Version[]>();
   for (const name of group.names) versions.set(name, await group.versionsOf(name));
@@ -72,7 +75,8 @@ async function checkDeleted(world: World, purged: ReadonlySet<string>): Promise<
     if (root === undefined) continue;
     // Nobody can wait for the store alone.
     const whom = member.name === 'store' ? { everyone: true } : { user_id: member === waiter ? null : member.name };
-    if (!(await world.run(waiter, 'wait_for_folder', { ...IN_GROUP, ...whom }, 4 * BRIEF_MS))) continue;
+    const timeoutMs = 4 * BRIEF_MS + (member.name === 'store' && world.hasGateway ? GATEWAY_PURGE_MS : 0);
+    if (!(await world.run(waiter, 'wait_for_folder', { ...IN_GROUP, ...whom }, timeoutMs))) continue;
     world.scan();
     for (const { who, path, hash, isUnplugged } of world.disks.files.values()) {
       const isArchived = who === member.name && !isUnplugged && isWithin(path, root) && path.includes('.mt-kept');

@@ -138,6 +138,10 @@ export class World {
     store.folders = [{ group: GROUP, path: GROUP, mode: 'receive' }];
   }
 
+  get hasGateway(): boolean {
+    return this.#gateway !== null;
+  }
+
   /** Starts the gateway, unless it runs. */
   startGateway(): Promise<LocalGateway> {
     this.#gateway ??= LocalGateway.start(this.#team);
