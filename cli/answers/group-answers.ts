@@ -3,6 +3,7 @@ import { countSchema, idSchema, rowsOf } from '../../codec/ids.ts';
 import { archivingReportSchema } from '../../codec/tracker/archiving-api.ts';
 import {
   alsoField,
+  departmentInvitationsField,
   followEntries,
   followingFields,
   followingKeyEntries,
@@ -59,7 +60,10 @@ export const GROUP_ANSWERS = {
     ...groupIdsField,
     url: textOrNull,
   }),
-  invitations: v.strictObject({ invitations: rowsOf({ ...invitationRowSchema.entries, ...groupIdsField }) }),
+  invitations: v.strictObject({
+    invitations: rowsOf({ ...invitationRowSchema.entries, ...groupIdsField }),
+    ...departmentInvitationsField,
+  }),
   revoke_invitation: v.strictObject({ invitation_id: v.string() }),
 
   join_group: groupAnswer,

@@ -1,4 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
+import { departmentInvitationsWarning } from '../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../codec/tracker/guest-text.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { GROUP_ERRORS, READ_ERRORS } from '../common/error-sets.ts';
@@ -19,9 +20,11 @@ export default class Invitations extends BaseCommand<'invitations'> {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Invitations);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
-    const { invitations } = await this.rpc('list_invitations', { group_id });
-    if (invitations.length === 0) this.note('There are none. Invite somebody with: mt invite <group_id>');
-    this.printResult({ invitations: invitations.map((row) => ({ ...row, group_ids: groupIdsOf(row) })) }, () =>
+    const { invitations, department_invitations } = await this.rpc('list_invitations', { group_id });
+    if (department_invitations) this.note(departmentInvitationsWarning(department_invitations));
+    else if (invitations.length === 0) this.note('There are none. Invite somebody with: mt invite <group_id>');
+    const rows = invitations.map((row) => ({ ...row, group_ids: groupIdsOf(row) }));
+    this.printResult({ invitations: rows, department_invitations }, () =>
       listTable(invitations, [
         { left: 'invitation', cell: (row) => row.invitation_id },
         { left: 'group', cell: (row) => withGuestMark(groupIdsOf(row).join(',') || '-', row.guest) },

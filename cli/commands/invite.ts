@@ -15,7 +15,7 @@ With a gateway there is also a web address, with which a person joins in a brows
   ];
   static override args = INVITE_ARGS;
   static override flags = INVITE_FLAGS;
-  static override errors = [...MANAGER_ERRORS, 'PROTOCOL_VERSION'] as const;
+  static override errors = [...MANAGER_ERRORS, 'TOO_LARGE', 'PROTOCOL_VERSION'] as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Invite);

@@ -1,5 +1,6 @@
 // After a removal or a change of role: the codes that still let people into the group. Whoever has one can use it under
 // another name.
+import { departmentInvitationsWarning } from '../../codec/tracker/following-text.ts';
 import type { ControlResult } from '../client/control-client.ts';
 import { plural } from '../render/numbers.ts';
 import { formatTime } from '../render/units.ts';
@@ -13,8 +14,14 @@ type Listing = ControlResult<'list_invitations'>;
 export function openInvitationsWarning(groupId: string, userId: string, listing: Listing | null): string | null {
   if (listing === null)
     return `The codes that still work could not be listed. See them with: mt invitations ${groupId}`;
-  const { invitations } = listing;
-  if (invitations.length === 0) return null;
+  const { invitations, department_invitations } = listing;
+  const warnings: string[] = [];
+  if (invitations.length > 0) warnings.push(revocableWarning(groupId, userId, invitations));
+  if (department_invitations) warnings.push(departmentInvitationsWarning(department_invitations));
+  return warnings.length === 0 ? null : warnings.join('\n');
+}
+
+function revocableWarning(groupId: string, userId: string, invitations: Listing['invitations']): string {
   const codes = `${plural(invitations.length, 'invitation')} into ${groupId} can still be used`;
   const risk = `not by the account ${userId}, but by anybody else who has the code, also under a new name`;
   const lines = invitations.map(

@@ -88,6 +88,11 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   followed_by: 'The first 200 groups that follow; absent if none',
   'list_members.excluded': 'The first 200 people whom no department adds; absent if none',
   omitted_excluded: 'The people of the `--from` group who are excluded from this one; absent if none',
+  'add_member.revoked_invitations, operator add_member.revoked_invitations, following.revoked_invitations':
+    'The first 50 invitations that end because an excluded person or a reader has used them; absent if none',
+  department_invitations:
+    'How many more open invitations admit to the group through departments that you do not manage; absent if none',
+  'groups.also': 'The following groups that the successor joins with this one; absent if none',
   also: 'The effect on each group that follows this one; absent if none is affected',
   'also.joined': 'How many people have joined it',
   'also.left': 'How many have left it',

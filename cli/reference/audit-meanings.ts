@@ -40,7 +40,7 @@ export const AUDIT_TYPES: Readonly<Record<string, readonly [meaning: string, ...
     'value',
   ],
   member_kept: ['A member was made direct, with `--stay`'],
-  member_excluded: ['Somebody was excluded from a group, with `--except`'],
+  member_excluded: ['Somebody was excluded from a group with `--except`, or as its reader on leaving their department'],
   value_changed: ['The provider gave an account the value that a group follows, or took it away', 'status'],
   owner_changed: ['A group got a new owner', 'previous'],
   role_changed: ["A member's role was changed", 'role', 'via'],

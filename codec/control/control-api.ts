@@ -8,6 +8,7 @@ import { fileNameOfPath } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, passwordSchema, rowsOf, tokenSchema } from '../ids.ts';
 import { LIMIT_SCOPES } from '../limits.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
+import { departmentInvitationsField } from '../tracker/following-api.ts';
 import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from '../tracker/group-rows.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
@@ -150,7 +151,7 @@ export const controlApi = {
   join_as_store: change({ code: v.string() }, v.strictObject({ user_id: idSchema })),
   list_invitations: read(
     { group_id: v.nullable(idSchema) },
-    v.strictObject({ invitations: v.array(invitationRowSchema) }),
+    v.strictObject({ invitations: v.array(invitationRowSchema), ...departmentInvitationsField }),
   ),
   whoami: read({}, v.strictObject({ user_id: v.nullable(idSchema), guest: isGuestSchema })),
   status: read(

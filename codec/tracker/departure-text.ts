@@ -1,5 +1,6 @@
 // Sentences about what a suspension or a removal does, for `mt operator` and `mt trackerd users`.
 
+import { successorLines } from './following-text.ts';
 import { guestNames } from './guest-text.ts';
 import { lossLines } from './loss-text.ts';
 import type { RemovalPlan, SuspensionPlan } from './operator-rpc.ts';
@@ -30,7 +31,8 @@ export function removalLines(
     const { group_id, new_owner, ends, links } = group;
     const outcome = ends ? 'ends' : new_owner === null ? 'loses a member' : `passes to ${new_owner}`;
     const ofLinks = ends ? 'Links that end' : 'Links that pass to its owner, suspended';
-    const details = [...countLines([[ofLinks, links]]), ...lossLines(group)];
+    const gains = new_owner === null ? [] : successorLines(new_owner, group.also);
+    const details = [...gains, ...countLines([[ofLinks, links]]), ...lossLines(group)];
     if (group.guests) details.unshift(`Guests who lose access: ${guestNames(group.guests)}`);
     return [`The group ${group_id} ${outcome}.`, ...details.map((line) => `  ${line}`)];
   });

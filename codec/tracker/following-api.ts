@@ -11,6 +11,8 @@ export const FOLLOWED_MAX = 16;
 export const FOLLOWERS_MAX = 200;
 /** The most memberships that a command for several people changes. */
 export const MEMBERSHIPS_AT_ONCE_MAX = 2_000;
+/** The most groups that one invitation admits to, with those that follow. It bounds the work of its use. */
+export const GROUPS_REACHED_MAX = 1_000;
 /** The most names in a list of people who are affected or excluded. */
 export const PEOPLE_LISTED_MAX = 200;
 
@@ -54,6 +56,9 @@ export const alsoField = { also: v.optional(alsoSchema) };
 /** In the removal of a member: the followed groups that the person manages, and so can admit anybody to. */
 export const managedField = { manages: v.optional(v.array(idSchema)) };
 
+/** The open invitations that admit through a department, and that the caller may not revoke. Absent if it is 0. */
+export const departmentInvitationsField = { department_invitations: v.optional(countSchema) };
+
 export const followingKeyEntries = { group_id: idSchema, from: idSchema };
 export const followEntries = {
   ...followingKeyEntries,
@@ -67,5 +72,11 @@ const peopleSchema = v.strictObject({ count: countSchema, user_ids: v.array(idSc
 /** A number of people, and the first of their names. */
 export type People = v.InferOutput<typeof peopleSchema>;
 
-export const followResultEntries = { joining: peopleSchema, made_indirect: peopleSchema, changed_roles: peopleSchema };
+export const followResultEntries = {
+  joining: peopleSchema,
+  made_indirect: peopleSchema,
+  changed_roles: peopleSchema,
+  /** The first invitations that end, because an excluded person or a reader has used them. Absent if there are none. */
+  revoked_invitations: v.optional(v.array(v.string())),
+};
 export const unfollowResultEntries = { leaving: peopleSchema, made_direct: peopleSchema, changed_roles: peopleSchema };

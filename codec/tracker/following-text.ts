@@ -54,17 +54,30 @@ export function alsoLines({ also = [] }: { readonly also?: Also | undefined }, n
   ];
 }
 
+/** Names the following groups that the successor of a department's owner joins. */
+export function successorLines(successorName: string, also: Also | undefined, name: Namer = String): string[] {
+  if (also === undefined) return [];
+  return [
+    `${successorName} also joins the groups that follow it: ${someOf(also.map(({ group_id }) => name(group_id)))}.`,
+  ];
+}
+
 /** Describes whom a following affects. */
 export function followLines(
-  { joining, made_indirect, changed_roles }: FollowPlan,
+  { joining, made_indirect, changed_roles, revoked_invitations }: FollowPlan,
   { from }: FollowingKey,
   name: Namer = String,
 ): string[] {
-  return [
+  const lines = [
     ...peopleLine('Joining', joining),
     ...peopleLine(`Members who are removed if they leave ${name(from)}`, made_indirect),
     ...peopleLine('Members whose role changes', changed_roles),
   ];
+  if (revoked_invitations)
+    lines.push(
+      `Invitations that end, because an excluded person or a reader has used them: ${someOf(revoked_invitations)}.`,
+    );
+  return lines;
 }
 
 /** Returns what to know before a group follows another. */
@@ -92,6 +105,13 @@ export function unfollowLines({ leaving, made_direct, changed_roles }: UnfollowP
 /** Returns the warning that a removed member can still let somebody in through a department. */
 export function managerWarning(userName: string, manages: readonly string[], name: Namer = String): string {
   return `${userName} still manages ${someOf(manages.map(name))}, which this group follows, and can admit anybody through it.`;
+}
+
+/** Returns the warning about the departments' open invitations that a group's admin may not revoke. */
+export function departmentInvitationsWarning(count: number): string {
+  const subject =
+    count === 1 ? '1 open invitation to a department admits' : `${count} open invitations to departments admit`;
+  return `${subject} to this group too. Only a department's owner and admins can see and revoke its invitations.`;
 }
 
 /** Joins the first names, and counts the rest. */

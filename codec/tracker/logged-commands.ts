@@ -229,7 +229,12 @@ export const userCommands = {
 
 /** The commands that a daemon issues itself, or whose parameters it computes. */
 const daemonCommands = {
-  leave_group: command({ ...groupFields, ...lastCopies }),
+  leave_group: command({
+    ...groupFields,
+    ...lastCopies,
+    /** The caller knows that some of `last_copies` are in following groups, and accepts their loss too. */
+    with_followers: since(RULES_SINCE.following, v.optional(v.literal(true))),
+  }),
   remove_member: command({ ...memberFields, ...lastCopies }, { result: v.strictObject(removedEntries) }),
   /** Removes several members, or none if one of them is refused. `last_copies` is what they have between them. */
   remove_members: command(

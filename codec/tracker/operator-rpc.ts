@@ -139,6 +139,8 @@ export const removalPlanSchema = v.strictObject({
     ...onlyCopies,
     /** The removed user's links, which pass to the group's owner or are deleted with the group. */
     links: countSchema,
+    /** The following groups that the successor joins with this one. */
+    ...alsoField,
   }),
   ...invitationEffectsSchema.entries,
   ...ofServer,

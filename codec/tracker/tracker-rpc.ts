@@ -28,6 +28,7 @@ import { computerReads } from './computer-rpc.ts';
 import { factorMethods, hashedCodeSchema, loggedInEntries, loginEntries } from './factor-rpc.ts';
 import { fetchHintReads } from './fetch-hints.ts';
 import { copyReads, fileListing, versionReads } from './file-reads.ts';
+import { departmentInvitationsField } from './following-api.ts';
 import { followingReads } from './following-rpc.ts';
 import { checkHoldersMethod, gatewayMethods } from './gateway-rpc.ts';
 import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from './group-rows.ts';
@@ -222,7 +223,7 @@ export const trackerApi = {
   /** Lists the valid invitations: the user's own, or all to one group. */
   list_invitations: listing(
     { group_id: v.nullable(idSchema) },
-    { invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema },
+    { invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema, ...departmentInvitationsField },
   ),
   list_files: fileListing,
   ...versionReads,

@@ -15,9 +15,10 @@ import {
 } from '../../cluster/state/queries/console-queries.ts';
 import { planLeaving, planRemoval, planSuspension } from '../../cluster/state/queries/offboarding.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
-import { FOLLOWERS_MAX, MEMBERSHIPS_AT_ONCE_MAX } from '../../codec/tracker/following-api.ts';
+import { FOLLOWERS_MAX, GROUPS_REACHED_MAX, MEMBERSHIPS_AT_ONCE_MAX } from '../../codec/tracker/following-api.ts';
 import { TestFolder } from '../cluster/state/folder.ts';
 import { asOperator } from '../cluster/state/operator.ts';
+import { invitationOf } from '../cluster/state/sign-on-firm.ts';
 import { fingerprintOf, ok, START_MS, StateWorld, secretHashOf } from '../cluster/state/world.ts';
 
 const STALL_MS_MAX = 100;
@@ -158,6 +159,26 @@ function measureLargeFollowing(world: StateWorld): number[] {
   ];
 }
 
+/** Times the use of the largest invitation: to several departments, each with all the followers that it may have. */
+function measureLargeInvitation(world: StateWorld): number {
+  const owner = personAt(0);
+  const departments = Array.from({ length: GROUPS_REACHED_MAX / FOLLOWERS_MAX }, (_, at) => `department-${at}`);
+  ok(world.runCluster('set_limits', { groups_per_user: 9_999, files_per_user: 9_999, by_invitation: true }));
+  for (const from of departments) {
+    world.group(from, owner);
+    for (let at = 1; at < FOLLOWERS_MAX; at++) {
+      const group_id = `${from}-${at}`;
+      ok(world.group(group_id, owner).run(owner, 'follow_group', { group_id, from, role: 'member', except: [] }));
+    }
+  }
+  const code = invitationOf('departments');
+  ok(world.run(owner, 'invite', { group_id: null, further_groups: departments, ...code, uses: 1, life_ms: 1e9 }));
+  return measure(
+    `the use of an invitation to ${GROUPS_REACHED_MAX} groups`,
+    once(() => ok(world.run('newcomer', 'accept_invitation', code))),
+  );
+}
+
 const world = buildFirm();
 addAuditRows(world);
 const { state } = world;
@@ -191,5 +212,6 @@ const slowest = [
   ),
   ...measureFollowing(world),
   ...measureLargeFollowing(world),
+  measureLargeInvitation(world),
 ];
 if (Math.max(...slowest) > STALL_MS_MAX) process.exitCode = 1;

@@ -12,7 +12,12 @@ import * as codec from '../../codec/limits.ts';
 import { SELECTED_PATHS_MAX } from '../../codec/limits.ts';
 import { LINK_TEXT_LENGTH_MAX } from '../../codec/text/link-text.ts';
 import { DAY_MS } from '../../codec/time.ts';
-import { FOLLOWED_MAX, FOLLOWERS_MAX, MEMBERSHIPS_AT_ONCE_MAX } from '../../codec/tracker/following-api.ts';
+import {
+  FOLLOWED_MAX,
+  FOLLOWERS_MAX,
+  GROUPS_REACHED_MAX,
+  MEMBERSHIPS_AT_ONCE_MAX,
+} from '../../codec/tracker/following-api.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
 import { PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
@@ -222,10 +227,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     ['departments that one group follows', count(FOLLOWED_MAX), ''],
     ['groups that follow one group, or the provider', count(FOLLOWERS_MAX), ''],
+    ['groups that one invitation admits to', count(GROUPS_REACHED_MAX), 'with those that follow its groups'],
     [
       'memberships that a command for several people changes',
       count(MEMBERSHIPS_AT_ONCE_MAX),
-      'those in following groups count too. A command for one person has no limit',
+      'those in following groups count too. Adding or removing one person has no limit',
     ],
     [
       'failed logins without a wait',

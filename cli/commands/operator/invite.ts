@@ -8,7 +8,7 @@ It works like mt invite, but you need not be in them. It ends if you lose the op
   static override examples = ['mt operator invite everybody sales hr'];
   static override args = INVITE_ARGS;
   static override flags = { ...INVITE_FLAGS, ...OTP_FLAG };
-  static override errors = [...OTP_ACTION_ERRORS, 'INVALID_ARGUMENT', 'NO_SUCH_GROUP'] as const;
+  static override errors = [...OTP_ACTION_ERRORS, 'INVALID_ARGUMENT', 'TOO_LARGE', 'NO_SUCH_GROUP'] as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OperatorInvite);

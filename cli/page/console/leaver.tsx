@@ -1,12 +1,13 @@
 // The dialogs for somebody who leaves: suspend at once, then remove with a successor. Or resume.
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
+import { successorLines } from '../../../codec/tracker/following-text.ts';
 import { guestNames } from '../../../codec/tracker/guest-text.ts';
 import { countOnlyCopies } from '../../../codec/tracker/losses.ts';
 import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { rpc } from '../api/server.ts';
-import { groupLabel, personLabel, personName } from '../state/names.ts';
+import { groupLabel, groupName, personLabel, personName } from '../state/names.ts';
 import { groups, navigate } from '../state/page-state.ts';
 import { Effects } from '../widgets/effects.tsx';
 import { PersonSelect } from './accounts.tsx';
@@ -152,11 +153,14 @@ export function RemoveDialog({ id }: { id: Id }) {
   );
 }
 
-function describeLeaving(name: string, { group_id, new_owner, links }: RemovalPlan['groups'][number]): string {
+function describeLeaving(name: string, { group_id, new_owner, links, also }: RemovalPlan['groups'][number]): string {
   const group = groupLabel(group_id);
   const outcome =
     new_owner === null
       ? `${name} leaves the group ${group}.`
-      : `${personLabel(new_owner)} becomes the owner of ${group}, and can open its files.`;
+      : [
+          `${personLabel(new_owner)} becomes the owner of ${group}, and can open its files.`,
+          ...successorLines(personName(new_owner), also, groupName),
+        ].join(' ');
   return `${outcome} ${countSentence(links, 'link', ['stays suspended until the owner resumes it', 'stay suspended until the owner resumes them']) || ''}`;
 }

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
-import { managerWarning, throughText } from '../../../codec/tracker/following-text.ts';
+import { departmentInvitationsWarning, managerWarning, throughText } from '../../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../../codec/tracker/guest-text.ts';
 import { lastGroupSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
@@ -109,6 +109,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
         {codes > 0 &&
           ` This group has ${plural(codes, 'open invitation')}. The removal ends only an invitation that ${name} has used. With any other, ${name} could join again under a new name. Revoke any that ${name} may have seen.`}
       </p>
+      {data?.department_invitations && <p>{departmentInvitationsWarning(data.department_invitations)}</p>}
       <LastCopies groupId={groupId} userId={user_id}>
         <footer>
           <Button

@@ -2,7 +2,7 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
-import { throughText } from '../../../codec/tracker/following-text.ts';
+import { departmentInvitationsWarning, throughText } from '../../../codec/tracker/following-text.ts';
 import { withGuestMark } from '../../../codec/tracker/guest-text.ts';
 import { memberStateOf } from '../../render/people.ts';
 import { rpc } from '../api/server.ts';
@@ -121,11 +121,12 @@ function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promis
 /** Lists a group's valid invitations, or the user's own if `groupId` is null. */
 export function Invitations({ groupId }: { groupId: Id | null }) {
   const { data, refresh } = useQuery('list_invitations', { group_id: groupId }, PEOPLE_MS);
-  if (data === null || data.invitations.length === 0) return null;
+  if (data === null || (data.invitations.length === 0 && !data.department_invitations)) return null;
   return (
     <>
       <h2>Invitations that still work</h2>
-      <InvitationList rows={data.invitations} groupId={groupId} onRevoked={refresh} />
+      {data.invitations.length > 0 && <InvitationList rows={data.invitations} groupId={groupId} onRevoked={refresh} />}
+      {data.department_invitations && <p>{departmentInvitationsWarning(data.department_invitations)}</p>}
     </>
   );
 }

@@ -27,6 +27,11 @@ export function inheritedRole(departments: readonly Following[], { id }: User): 
   return departments.some(givesMember) ? 'member' : 'reader';
 }
 
+/** Reports whether a member is a reader whatever role their departments give. */
+export function isReaderByHand({ isReader, tie, hasOwnRole }: Member): boolean {
+  return isReader && (tie !== 'indirect' || hasOwnRole);
+}
+
 /** Reports whether a member's departure from this department removes them from the group. */
 export function leavesWith(state: State, member: Member | undefined, source: Group | null): boolean {
   if (member?.tie !== 'indirect') return false;
@@ -97,6 +102,28 @@ export function revocableInvitations(state: State, group: Group, manager: Daemon
     .filter((source) => isGroupManager(source, manager.user) && !isRetiredFrom(source, manager));
   const through = departments.flatMap((source) => invitationsInto(state, source));
   return [...new Set([...invitationsInto(state, group), ...through.filter(({ isForGuest }) => !isForGuest)])];
+}
+
+/**
+ * Counts the open invitations that admit to a group through a department, and that this manager of the group may not
+ * revoke.
+ */
+export function countDepartmentInvitations(
+  state: State,
+  group: Group,
+  manager: Daemon,
+  isOpen: (invitation: Invitation) => boolean,
+): number {
+  const revocable = new Set(revocableInvitations(state, group, manager));
+  return invitationsThrough(state, group).filter(
+    (invitation) => !invitation.isForGuest && !revocable.has(invitation) && isOpen(invitation),
+  ).length;
+}
+
+/** Counts the groups that a newcomer to these groups joins, with those that follow them. */
+export function countGroupsReached({ followings }: State, groups: readonly Group[]): number {
+  const followers = groups.flatMap((source) => followings.from(source).map(({ group }) => group));
+  return new Set([...groups, ...followers]).size;
 }
 
 /** Throws TOO_LARGE if these people's arrival in a group, or departure from it, changes too many memberships. */

@@ -5,14 +5,22 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import { FOLLOWED_MAX, FOLLOWERS_MAX, PEOPLE_LISTED_MAX, type People } from '../../../codec/tracker/following-api.ts';
 import type { FollowPlan, GuestPlan, UnfollowPlan } from '../../../codec/tracker/following-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { departmentsOf, inheritedRole, leavesWith, requireChangesAtMost } from '../access/departments.ts';
+import {
+  departmentsOf,
+  inheritedRole,
+  invitationsReaching,
+  isReaderByHand,
+  leavesWith,
+  requireChangesAtMost,
+} from '../access/departments.ts';
 import { needsNewerTrackers, requireGroup, requireNotRetired, requireOwner, requireSession } from '../access/guards.ts';
 import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { requireOperator } from '../access/operator.ts';
 import { requirePeople } from '../access/people.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Actor, Payloads } from '../log/types.ts';
 import type { Following } from '../model/following.ts';
-import { Group, groupsOf, Member, type User } from '../model/records.ts';
+import { Group, groupsOf, type Invitation, Member, type User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { departuresFrom } from './computer-queries.ts';
 import { alsoOf } from './department-departures.ts';
@@ -57,7 +65,27 @@ export function selectFollowers(state: State, authority: Authority, group: Group
   const madeIndirect = members.filter(({ tie, user }) => isStart && tie === 'direct' && user !== group.owner);
   const changedRoles = members.filter((each) => changesRole(state, each, source, [following]));
   requireChangesAtMost(joining.length + changedRoles.length, 'Follow a smaller group.');
-  return { following, excepted, joining, madeIndirect, changedRoles };
+  const revoked = selectRevoked(state, following, excepted);
+  return { following, excepted, revoked, joining, madeIndirect, changedRoles };
+}
+
+/**
+ * Returns the invitations that a following revokes, by id. With a code that they have used, an excluded person could
+ * enter the group under a new name, and a reader could enter it as a member.
+ */
+function selectRevoked(state: State, { group, source, role }: Following, excepted: readonly User[]): Invitation[] {
+  const excluded = new Set([...excepted, ...state.followings.excludedFrom(group)].map(({ id }) => id));
+  const isReader = (userId: string): boolean => {
+    const member = group.members.get(userId);
+    return member !== undefined && isReaderByHand(member);
+  };
+  const isLoophole = ({ groups, isForReader, redemptions }: Invitation): boolean => {
+    const makesMember = role === 'member' && !isForReader && groups.includes(source!);
+    return redemptions.keys().some((userId) => excluded.has(userId) || (makesMember && isReader(userId)));
+  };
+  return [...new Set([...invitationsReaching(state, group), ...invitationsInto(state, source!)])]
+    .filter((invitation) => !isInvitationExhausted(invitation, state.elapsed) && isLoophole(invitation))
+    .sort((a, b) => compareText(a.id, b.id));
 }
 
 /**
@@ -84,8 +112,13 @@ export function selectUnfollowers(state: State, authority: Authority, payload: P
   return { following, leaving, madeDirect: payload.stay ? stranded : [], changedRoles };
 }
 
-export function followResultOf({ joining, madeIndirect, changedRoles }: ReturnType<typeof selectFollowers>) {
-  return { joining: peopleOf(joining), made_indirect: peopleOf(madeIndirect), changed_roles: peopleOf(changedRoles) };
+export function followResultOf({ joining, madeIndirect, changedRoles, revoked }: ReturnType<typeof selectFollowers>) {
+  return {
+    joining: peopleOf(joining),
+    made_indirect: peopleOf(madeIndirect),
+    changed_roles: peopleOf(changedRoles),
+    ...(revoked.length > 0 && { revoked_invitations: revoked.slice(0, INVITATIONS_LISTED_MAX).map(({ id }) => id) }),
+  };
 }
 
 export function unfollowResultOf({ leaving, madeDirect, changedRoles }: ReturnType<typeof selectUnfollowers>) {
@@ -97,7 +130,10 @@ export function planFollow(state: State, actor: Actor, params: ParamsOf<'plan_fo
   const group = params.is_new ? imaginedGroup(state, actor, params.group_id) : requireGroup(state, params.group_id);
   const selection = selectFollowers(state, { actor, isOperator: params.as_operator }, group, params);
   const open = invitationsInto(state, selection.following.source!).filter(
-    (invitation) => !invitation.isForGuest && !isInvitationExhausted(invitation, state.elapsed, nowMs),
+    (invitation) =>
+      !invitation.isForGuest &&
+      !selection.revoked.includes(invitation) &&
+      !isInvitationExhausted(invitation, state.elapsed, nowMs),
   );
   return {
     ...followResultOf(selection),

@@ -3,6 +3,7 @@
 
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
+import type { Also } from '../../../codec/tracker/following-api.ts';
 import type { LeavingPlan, RemovalPlan, RetirementPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
@@ -218,6 +219,7 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
       ...name(group, withRecorded(state, group, user, lostFiles(state, departure, viewer))),
       ...otherLosses(state, [departure], viewer),
       links: countUnexpired(linksOf(state, user, [group])),
+      ...(successor && group.owner === user && gainsOfSuccessor(state, group, successor)),
     };
   });
 
@@ -230,6 +232,18 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
     ...invitationEffects(state, user, invitations, viewer),
     logs_out_server: hasServer(state, computersOf(user), viewer),
   };
+}
+
+/** Returns the field `also`: the following groups that the successor of a department's owner joins through it. */
+function gainsOfSuccessor({ followings }: State, department: Group, successor: User): { also?: Also } {
+  const also = followings
+    .from(department)
+    .map(({ group }) => group)
+    // The successor gets the leaver's own groups by name.
+    .filter((group) => group.owner !== department.owner)
+    .filter((group) => !group.members.has(successor.id) && !followings.isExcluded(group, successor))
+    .map(({ id }) => ({ group_id: id, joined: 1, left: 0, stayed: 0, lost_files: 0 }));
+  return also.length > 0 ? { also } : {};
 }
 
 /**

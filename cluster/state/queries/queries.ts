@@ -10,7 +10,7 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import type { Params } from '../../../codec/wire/rpc-types.ts';
 import { archivedField } from '../access/archived.ts';
-import { followingFieldsOf, revocableInvitations, viaOf } from '../access/departments.ts';
+import { countDepartmentInvitations, followingFieldsOf, revocableInvitations, viaOf } from '../access/departments.ts';
 import {
   isGroupManager,
   isRetiredFrom,
@@ -27,7 +27,16 @@ import { isSuspended } from '../access/operator.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
-import { addressOf, type Daemon, type Group, groupsOf, keyOfDaemon, type Member, type User } from '../model/records.ts';
+import {
+  addressOf,
+  type Daemon,
+  type Group,
+  groupsOf,
+  type Invitation,
+  keyOfDaemon,
+  type Member,
+  type User,
+} from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { hasMissingCopies } from '../tree/folders.ts';
@@ -177,12 +186,13 @@ export function listInvitations(
   const { daemon } = requireSession(state, actor);
   const into = group_id === null ? null : requireGroupAsManager(state, actor, group_id);
   const all = into === null ? [...daemon.user.invitations.values()] : revocableInvitations(state, into, daemon);
-  const usable = all.filter(
-    (invitation) => !isInvitationExhausted(invitation, elapsedMs, nowMs) && (after === null || invitation.id > after),
-  );
+  const isOpen = (invitation: Invitation): boolean => !isInvitationExhausted(invitation, elapsedMs, nowMs);
+  const usable = all.filter((invitation) => isOpen(invitation) && (after === null || invitation.id > after));
+  const department_invitations = into === null ? 0 : countDepartmentInvitations(state, into, daemon, isOpen);
   const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);
   return {
     invitations: rows.map((invitation) => invitationRowOf(state, invitation)),
+    ...(department_invitations > 0 && { department_invitations }),
     ...(state.version >= RULES_SINCE.admins && { removals_hold: true }),
     next: nextPageKey(rows, limit, ({ id }) => id),
   };

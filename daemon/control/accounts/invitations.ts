@@ -22,6 +22,7 @@ import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { probeTracker } from '../../network/trackers/dial-tracker.ts';
 import { readGatewayUrl } from '../../network/trackers/gateway-url.ts';
+import { rowsIn } from '../../network/trackers/listing.ts';
 import { type AccountContext, type ControlContext, type ControlHandlers, callOptions } from '../base/context.ts';
 import { spellAsLoggedIn } from './accounts.ts';
 
@@ -94,9 +95,16 @@ export function invitingHandlers(
   return {
     invite: (params) => makeInvitation(context, 'invite', params),
     invite_guest: (params) => makeInvitation(context, 'invite_guest', params),
-    list_invitations: async ({ group_id, ...rest }, { signal }) => ({
-      invitations: await context.client.listAll('list_invitations', { group_id }, callOptions(rest, signal)),
-    }),
+    list_invitations: async ({ group_id, ...rest }, { signal }) => {
+      const pages = await Array.fromAsync(
+        context.client.pages('list_invitations', { group_id }, callOptions(rest, signal)),
+      );
+      const { department_invitations } = pages[0]!;
+      return {
+        invitations: pages.flatMap((page) => rowsIn(page)),
+        ...(department_invitations !== undefined && { department_invitations }),
+      };
+    },
   };
 }
 

@@ -149,7 +149,10 @@ export function membershipHandlers(
         if (!yes) await requireHarmlessLeave(context, group_id, preview, wait);
         return preview;
       };
-      return await endMembership(list, (condition) => client.command('leave_group', { group_id, ...condition }, wait));
+      return await endMembership(list, (condition, { also = [] }) => {
+        const acceptance = also.some(({ lost_files }) => lost_files > 0) ? { with_followers: true as const } : {};
+        return client.command('leave_group', { group_id, ...condition, ...acceptance }, wait);
+      });
     },
   };
 }
@@ -185,14 +188,14 @@ export function requireNoLoss(preview: LossPreview): void {
  */
 export async function endMembership<R, P extends LossPreview & Pick<OnlyCopies, 'only_copies'>>(
   list: () => Promise<P>,
-  send: (condition: { last_copies?: LastCopies }) => Promise<R>,
+  send: (condition: { last_copies?: LastCopies }, preview: P) => Promise<R>,
 ): Promise<R & P> {
   for (let attempt = 1; ; attempt++) {
     const copies = await list();
     const last_copies = lastCopiesCondition(copies.only_copies, copies.unnamed);
     const isConditional = attempt <= CONDITIONAL_ATTEMPTS_MAX;
     try {
-      return { ...(await send(isConditional ? { last_copies } : {})), ...copies };
+      return { ...(await send(isConditional ? { last_copies } : {}, copies)), ...copies };
     } catch (error) {
       if (!isConditional || !isMtError(error, 'VERSION_CONFLICT')) throw error;
     }

@@ -313,4 +313,24 @@ test('--hidden needs --yes if the link would then show uploads', async () => {
   assert.is((await mt(ann, 'link', '--change', link_id, '--hidden', '--yes')).exit, 0);
 });
 
+test("following names the department's open invitations, and leaving with a project's last copy needs --yes", async () => {
+  const limits = { groups_per_user: 999, files_per_user: 9_999 };
+  await team.cluster.administer({ type: 'set_limits', payload: { ...limits, by_invitation: true } });
+  const sales = { group_id: 'sales' };
+  await ann.call('create_group', sales);
+  await ann.call('add_member', { ...sales, user_id: 'bob', role: 'member' });
+  await mtHere(['invite', 'sales'], { socket: ann.daemon.socket });
+  const [invitation] = (await ann.call('list_invitations', sales)).invitations;
+  const { stderr } = await mt(ann, 'add_member', '--from', 'sales', '--follow', '--yes');
+  safety.match(stderr, `These invitations to sales will admit to ${group_id} too: ${invitation!.invitation_id}`);
+  await ann.call('make_admin', { group_id, user_id: 'bob' });
+  safety.match((await mt(bob, 'invitations')).stderr, '1 open invitation to a department admits to this group too.');
+
+  await bob.publish('draft', 'draft');
+  await isRefused(bob.call('leave_group', sales));
+  safety.equal(await listed(), ['draft']);
+  const { also } = await bob.call('leave_group', { ...sales, yes: true });
+  assert.equal(also, [{ group_id, joined: 0, left: 1, stayed: 0, lost_files: 1 }]);
+});
+
 test.run();

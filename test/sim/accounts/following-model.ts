@@ -150,6 +150,10 @@ export class FollowingModel {
           group.members.set(user, { role, tie: 'indirect', hasOwnRole: false });
       } else if (member.tie === 'indirect' && departments.length === 0) {
         group.members.delete(user);
+        if (member.role === 'reader' && member.hasOwnRole && group.follows.size > 0) {
+          group.excluded.add(user);
+          this.reached.add('a reader was excluded');
+        }
         this.reached.add(this.guests.has(user) ? 'a new guest was removed' : 'a leaver was removed');
       } else if (member.tie === 'indirect' && !member.hasOwnRole) member.role = role;
     }

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Applied } from '../../../cluster/state/log/types.ts';
 import { listLastCopies } from '../../../cluster/state/queries/computer-queries.ts';
+import { NO_VIEWER, planRemoval } from '../../../cluster/state/queries/offboarding.ts';
 import { listMembers } from '../../../cluster/state/queries/queries.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { PROVIDER } from '../../../codec/tracker/following-api.ts';
@@ -34,6 +35,8 @@ class FollowingHistory {
   readonly world = StateWorld.ofToday().people(...PEOPLE);
   readonly model = new FollowingModel();
   readonly #random: Prng;
+  /** The invitations for several people that somebody has used. */
+  readonly #usedCodes: { readonly user_id: string; readonly invitation_id: string }[] = [];
 
   constructor(seed: number) {
     this.#random = new Prng(seed);
@@ -96,7 +99,19 @@ class FollowingHistory {
     const { reply } = random.chance(0.7)
       ? asOperator(this.world, 'operator_follow_group', payload)
       : this.world.run(this.#ownerOf(group_id), 'follow_group', payload);
-    if (reply.ok) this.model.follow(payload);
+    if (!reply.ok) return;
+    this.model.follow(payload);
+    this.#checkUsedCodes(group_id, from);
+  }
+
+  /** Checks that no excluded person has used an open invitation to the department, which would admit a new account. */
+  #checkUsedCodes(group_id: string, from: string): void {
+    const { excluded } = this.model.describe(group_id);
+    const open = this.#usedCodes.filter(({ user_id, invitation_id }) => {
+      const invitation = this.world.state.invitations.get(invitation_id);
+      return excluded.includes(user_id) && invitation?.group?.id === from;
+    });
+    expect(`the open invitations to ${from} that people excluded from ${group_id} have used`, open, []);
   }
 
   #unfollow(group_id: string): void {
@@ -127,11 +142,13 @@ class FollowingHistory {
         world.run(owner, 'invite', {
           group_id,
           ...code,
-          uses: 1,
+          uses: 2,
           life_ms: DAY_MS,
           ...(role === 'reader' && { reader: true }),
         });
-        return world.run(user_id, 'accept_invitation', code);
+        const accepted = world.run(user_id, 'accept_invitation', code);
+        if (accepted.reply.ok) this.#usedCodes.push({ user_id, invitation_id: code.invitation_id });
+        return accepted;
       },
     ])();
     if (reply.ok) this.model.enter(group_id, user_id, role);
@@ -202,10 +219,28 @@ class FollowingHistory {
       ok(world.runCluster('resume_user', { user_id }));
       ok(world.login(user_id));
     } else if (kind === 'remove') {
-      if (world.runCluster('remove_user', { user_id, yes: true }).reply.ok) model.removeUser(user_id);
+      this.#removeAccount(user_id);
     } else if (world.runCluster('set_guest', { user_id, on: kind === 'guest' }).reply.ok) {
       model.guests[kind === 'guest' ? 'add' : 'delete'](user_id);
     }
+  }
+
+  /** Removes an account, in half of the cases with a successor. The preview must name every group that they join. */
+  #removeAccount(user_id: string): void {
+    const { world, model } = this;
+    const { state } = world;
+    const successor = this.#random.chance(0.5) ? state.users.get(this.#random.pick(PEOPLE))! : null;
+    const { groups } = planRemoval(state, state.users.get(user_id)!, successor, NO_VIEWER);
+    const removal = { user_id, yes: true, ...(successor && { successor: successor.id }) } as const;
+    const { reply, events } = world.runCluster('remove_user', removal);
+    if (!reply.ok) return;
+
+    for (const { group_id, new_owner } of groups)
+      if (new_owner !== null && !model.has(group_id, new_owner)) model.enter(group_id, new_owner, 'member');
+    model.removeUser(user_id);
+    const named = new Set(groups.flatMap(({ also = [] }) => also.map(({ group_id }) => group_id)));
+    const joined = events.flatMap((event) => (event.type === 'member_joined' && event.via ? event.group_id : []));
+    expect('the groups that a successor joins', [...named].sort(), joined.sort());
   }
 
   #changeGroup(group_id: string): void {

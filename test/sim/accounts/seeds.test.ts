@@ -73,7 +73,7 @@ test('every indirect member has a department, no excluded person is a member, an
     for (const what of await forSafety(Promise.resolve(seed).then(runFollowingHistory).catch(explain)))
       reached.add(what);
   }
-  assert.is(reached.size, 6, `only these were reached: ${[...reached]}`);
+  assert.is(reached.size, 7, `only these were reached: ${[...reached]}`);
 });
 
 test('an app password reads a snapshot only with that right, and only while both exist', async () => {

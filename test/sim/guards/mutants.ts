@@ -59,6 +59,20 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [FOLLOWING, 'nobody leaves a department'],
   },
   {
+    name: "following: a program that knows no following takes a project's last copy",
+    file: 'cluster/state/rules/groups/groups.ts',
+    find: ' || !with_followers',
+    replace: '',
+    test: [FOLLOWING, 'nobody leaves a department'],
+  },
+  {
+    name: 'following: an earlier invitation admits an excepted person',
+    file: 'cluster/state/rules/groups/following-commands.ts',
+    find: '    excludeFromInvitations(state, group, user);',
+    replace: '',
+    test: [FOLLOWING, 'does not admit an excepted person'],
+  },
+  {
     name: "following: a removed member's invitation to the department stays open",
     file: 'cluster/state/rules/groups/groups.ts',
     find: 'invitationsThrough(tx.state, member.group)',

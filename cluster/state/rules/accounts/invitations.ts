@@ -9,9 +9,10 @@
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { GROUPS_REACHED_MAX } from '../../../../codec/tracker/following-api.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireNotThrottled } from '../../access/attempts.ts';
-import { followedByOf, invitationsThrough } from '../../access/departments.ts';
+import { countGroupsReached, followedByOf, invitationsThrough } from '../../access/departments.ts';
 import {
   isGroupManager,
   isRetiredFrom,
@@ -116,7 +117,9 @@ export function addInvitation(
 ): ResultOf<'invite'> {
   const { state } = tx;
   const { invitation_id, secret_hash, uses, life_ms, reader } = payload;
-  const [group = null, ...furtherGroups] = groupsOfInvitation(state, payload);
+  const groups = groupsOfInvitation(state, payload);
+  requireFewGroupsReached(state, groups);
+  const [group = null, ...furtherGroups] = groups;
   if (state.invitations.has(invitation_id)) throw new MtError('PROTOCOL', 'This invitation id is in use');
   const forgotten = invitationToForget(tx, user);
   if (forgotten !== null) state.removeInvitation(forgotten);
@@ -128,6 +131,17 @@ export function addInvitation(
   state.addInvitation(invitation);
   tx.emit({ type: 'invitation_made', invitation_id, ...groupFieldsOf(invitation), user_id: user.id });
   return { expires_at: tx.now + life_ms, ...(!isForGuest && followedByOf(state, invitation.groups)) };
+}
+
+/** Throws TOO_LARGE if an invitation to these groups would admit to too many, with the groups that follow them. */
+function requireFewGroupsReached(state: State, groups: readonly Group[]): void {
+  const count = countGroupsReached(state, groups);
+  if (count <= GROUPS_REACHED_MAX) return;
+  throw new MtError(
+    'TOO_LARGE',
+    `With the groups that follow, this invitation would admit to ${count} groups, and the limit is ${GROUPS_REACHED_MAX}`,
+    'Make one invitation to each group.',
+  );
 }
 
 /**
@@ -170,13 +184,21 @@ export function requireUsableInvitation(state: State, invitation: Invitation, no
 
 /**
  * Returns the invitation if it admits this user, or the user is in all of its groups already.
- * @throws MtError INVALID_INVITATION if it is unknown, is unusable or excludes the user.
+ * @throws MtError INVALID_INVITATION if it is unknown, is unusable, admits to too many groups or excludes the user.
  */
 export function requireInvitationFor(state: State, id: string, secretHash: Uint8Array, userId: string): Invitation {
   const invitation = requireInvitation(state, id, toHex(secretHash));
   const user = state.users.get(userId);
   if (user && hasJoinedAll(invitation, user)) return invitation;
   requireUsableInvitation(state, invitation);
+  // More groups may have begun to follow since the invitation was made.
+  if (countGroupsReached(state, invitation.groups) > GROUPS_REACHED_MAX) {
+    const reason = withCause(
+      `This invitation now admits to more than ${GROUPS_REACHED_MAX} groups`,
+      'ask_for_invitation',
+    );
+    throw new MtError('INVALID_INVITATION', reason, 'Ask its maker for one invitation to each group.');
+  }
   if (!invitation.exclusions.has(userId)) return invitation;
   const groupIds = invitation.groups.map(({ id }) => id);
   throw new MtError(

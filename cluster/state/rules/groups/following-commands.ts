@@ -9,8 +9,9 @@ import type { Payloads, ResultOf } from '../../log/types.ts';
 import type { Member } from '../../model/records.ts';
 import { departuresFrom } from '../../queries/computer-queries.ts';
 import { followResultOf, selectFollowers, selectUnfollowers, unfollowResultOf } from '../../queries/following-plans.ts';
+import { excludeFromInvitations, revokeInvitation } from '../accounts/invitations.ts';
 import { additionRules } from './additions.ts';
-import { correctMembership, endFollowing, makeIndirect } from './following.ts';
+import { correctMembership, endFollowing, excludePerson, makeIndirect } from './following.ts';
 import { requireLossesKnown } from './groups.ts';
 
 export const followingRules = {
@@ -48,13 +49,15 @@ export function followGroup(
   tx.session();
   const group = requireGroup(state, payload.group_id);
   const selection = selectFollowers(state, { actor, isOperator }, group, payload);
-  const { following, excepted, joining, madeIndirect, changedRoles } = selection;
+  const { following, excepted, revoked, joining, madeIndirect, changedRoles } = selection;
 
   state.followings.set(following);
   tx.emit({ type: 'following_changed', group_id: group.id, via: payload.from, role: payload.role });
-  for (const user of excepted.filter((each) => !state.followings.isExcluded(group, each))) {
-    state.followings.setExcluded(group, user, true);
-    tx.emit({ type: 'member_excluded', group_id: group.id, user_id: user.id });
+  for (const invitation of revoked) revokeInvitation(tx, invitation);
+  for (const user of excepted) {
+    excludePerson(tx, group, user);
+    // Joining by one of the group's earlier invitations would end the exclusion.
+    excludeFromInvitations(state, group, user);
   }
   for (const member of madeIndirect) makeIndirect(state, member);
   for (const user of [...joining, ...changedRoles.map((member) => member.user)])

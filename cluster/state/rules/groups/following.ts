@@ -3,7 +3,7 @@
 // same log entry. access/departments.ts has the invariants.
 
 import { type Also, PROVIDER } from '../../../../codec/tracker/following-api.ts';
-import { departmentsOf, inheritedRole, leavesWith } from '../../access/departments.ts';
+import { departmentsOf, inheritedRole, isReaderByHand, leavesWith } from '../../access/departments.ts';
 import { hasAcceptedDepartment } from '../../access/people.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import type { Command, Reply, StateEvent } from '../../log/types.ts';
@@ -67,11 +67,20 @@ export function correctMembership(tx: Transaction, group: Group, user: User, via
     // Outsiders may rely on a link, and nobody in this group has decided to end it.
     for (const link of linksOf(state, user, [group])) passToOwner(tx, link);
     removeMember(tx, member, { via });
+    // The role ends with the membership, so a return through a department would let this reader write.
+    if (isReaderByHand(member) && state.followings.of(group).length > 0) excludePerson(tx, group, user);
     state.budget -= ROWS_PER_REMOVAL;
     return;
   }
   const role = inheritedRole(departments, user);
   if (!member.hasOwnRole && member.role !== role) giveRole(tx, member, role, { via });
+}
+
+/** Keeps the group's departments from adding somebody who is no member, and records that. Idempotent. */
+export function excludePerson(tx: Transaction, group: Group, user: User): void {
+  if (tx.state.followings.isExcluded(group, user)) return;
+  tx.state.followings.setExcluded(group, user, true);
+  tx.emit({ type: 'member_excluded', group_id: group.id, user_id: user.id });
 }
 
 /** Corrects all memberships of an account that has become a guest, or a full account. */

@@ -126,7 +126,7 @@ export const groupRules = {
   },
 
   /** Leaves a group, or withdraws the caller's join request. */
-  leave_group(tx, { group_id, last_copies }) {
+  leave_group(tx, { group_id, last_copies, with_followers }) {
     const { user } = tx.session().daemon;
     const group = requireGroup(tx.state, group_id);
     const request = group.requests.get(user.id);
@@ -147,7 +147,7 @@ export const groupRules = {
     const advice = withCommand('First choose one: ', `mt transfer_ownership ${group.id} <user_id>`);
     requireNoInheritingReader(tx.state, group, user, advice);
     requireLastCopiesKnown(tx, member, last_copies);
-    if (last_copies === undefined) requireNoUnlistedLoss(tx, member);
+    if (last_copies === undefined || !with_followers) requireNoLossInFollowers(tx, member);
     exclude(tx.state, member);
     endMembership(tx, member, { removed: false });
   },
@@ -320,8 +320,8 @@ function isCovered(lost: readonly SoleCopies[], known: LastCopies): boolean {
   return count <= known.length && lost.every(isListed);
 }
 
-/** Throws NEEDS_ATTENTION if a member who has listed no last copies would take some from a following group. */
-function requireNoUnlistedLoss({ state }: Transaction, { group, user }: Member): void {
+/** Throws NEEDS_ATTENTION if a member's departure would take a last copy from a following group. */
+function requireNoLossInFollowers({ state }: Transaction, { group, user }: Member): void {
   const further = departuresFrom(affectedByLeaving(state, group, [user]));
   const losing = further.find((departure) => lostFiles(state, departure).count > 0);
   if (losing === undefined) return;

@@ -2,7 +2,6 @@
 // Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its
 // owner, an admin or an operator.
 import { MtError, withCommand } from '../../../../codec/errors.ts';
-import { departmentsOf } from '../../access/departments.ts';
 import { requireGroup, requireManagedMember, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
 import { requireNonGuest } from '../../access/guest-rights.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -47,12 +46,7 @@ export function giveRole(tx: Transaction, member: Member, role: Role, cause: Thr
   if (role === 'admin') requireNonGuest(member.user, 'an admin');
   if (role !== 'admin') revokeInvitationsInto(tx, group, member.user);
   excludeFromInvitations(tx.state, group, member.user);
-  if (member.tie === 'indirect' && !cause.via) {
-    tx.state.records.change(member, { hasOwnRole: true });
-    // Somebody who leaves a department and joins it again gets the role that the department gives.
-    const departments = role === 'reader' ? departmentsOf(tx.state, group, member.user) : [];
-    for (const { source } of departments) if (source) excludeFromInvitations(tx.state, source, member.user);
-  }
+  if (member.tie === 'indirect' && !cause.via) tx.state.records.change(member, { hasOwnRole: true });
   setRole(tx, member, role, cause);
   revokeRedeemedByReader(tx, member);
 }

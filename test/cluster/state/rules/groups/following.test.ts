@@ -2,13 +2,15 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Applied } from '../../../../../cluster/state/log/types.ts';
+import { noManifests } from '../../../../../cluster/state/model/manifests.ts';
 import { listLastCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
 import { planFollow, planGuest, planUnfollow } from '../../../../../cluster/state/queries/following-plans.ts';
-import { NO_VIEWER, planLeaving } from '../../../../../cluster/state/queries/offboarding.ts';
+import { NO_VIEWER, planLeaving, planRemoval } from '../../../../../cluster/state/queries/offboarding.ts';
 import { listOwnGroups } from '../../../../../cluster/state/queries/people-queries.ts';
 import { listInvitations, listMembers } from '../../../../../cluster/state/queries/queries.ts';
 import { DAY_MS } from '../../../../../codec/time.ts';
-import { FOLLOWED_MAX, FOLLOWERS_MAX } from '../../../../../codec/tracker/following-api.ts';
+import { removalLines } from '../../../../../codec/tracker/departure-text.ts';
+import { FOLLOWED_MAX, FOLLOWERS_MAX, GROUPS_REACHED_MAX } from '../../../../../codec/tracker/following-api.ts';
 import { lastCopiesCondition } from '../../../../../codec/tracker/last-copies.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { TestFolder } from '../../folder.ts';
@@ -163,14 +165,17 @@ test('nobody leaves a department or ends a following without having accepted the
   const world = firm();
   publish(world, 'bob', 'proj', 'draft');
   refused(world.run('bob', 'leave_group', SALES), 'NEEDS_ATTENTION');
-  refused(world.run('bob', 'leave_group', { ...SALES, last_copies: [] }), 'VERSION_CONFLICT');
+  refused(world.run('bob', 'leave_group', { ...SALES, last_copies: [], with_followers: true }), 'VERSION_CONFLICT');
+  // A daemon of 0.12.0 sends back every file that the trackers have listed, without asking anybody.
+  const listed = { ...SALES, last_copies: lastCopiesCondition([{ path: 'draft' }]) };
+  refused(world.run('bob', 'leave_group', listed), 'NEEDS_ATTENTION');
   refused(
     world.run('ann', 'unfollow_group', { ...PROJ, from: 'sales', stay: false, last_copies: [] }),
     'VERSION_CONFLICT',
   );
   refused(asOperator(world, 'operator_remove_member', { ...SALES, user_id: 'bob', yes: false }), 'NEEDS_ATTENTION');
   safety.is(peopleOf(world), 'ann bob cat dan');
-  ok(world.run('bob', 'leave_group', { ...SALES, last_copies: lastCopiesCondition([{ path: 'draft' }]) }));
+  ok(world.run('bob', 'leave_group', { ...listed, with_followers: true }));
   assert.is(peopleOf(world), 'ann cat dan');
 });
 
@@ -185,25 +190,109 @@ test('a removal or demotion in the project revokes the used invitation to the de
   assert.equal(resultOf(firm().run('ann', 'remove_member', { ...PROJ, user_id: 'dan' })).manages, ['sales']);
 });
 
-test('a reader of the project cannot undo that role by leaving the department and using an earlier invitation', () => {
+test('somebody who was made a reader of the project is excluded on leaving the department, and other readers are not', () => {
   const world = firm();
-  ok(invite(world, 'code'));
   ok(world.run('ann', 'change_role', { ...PROJ, user_id: 'bob', role: 'reader' }));
-  ok(world.run('bob', 'leave_group', SALES));
-  refused(world.run('bob', 'accept_invitation', invitationOf('code')), 'INVALID_INVITATION');
-  safety.is(peopleOf(world), 'ann cat dan');
+  ok(world.run('ann', 'change_role', { ...SALES, user_id: 'cat', role: 'reader' }));
+  for (const user_id of ['bob', 'cat']) {
+    ok(world.run(user_id, 'leave_group', SALES));
+    ok(world.run('dan', 'add_member', { ...SALES, user_id, role: 'member' }));
+  }
+  safety.equal(
+    { people: peopleOf(world), excluded: listing(world).excluded },
+    { people: 'ann cat dan', excluded: ['bob'] },
+  );
 });
 
-test("a project's open invitations include those to a department that the caller manages", () => {
+test('following revokes the invitations that an excepted person, an excluded one or a reader has used', () => {
+  const world = firm({ follows: false }).group('hr', 'ann');
+  ok(world.run('ann', 'follow_group', { ...FOLLOW, from: 'hr' }));
+  const idOf = (code: string): string => invitationOf(code).invitation_id;
+  const barred = ['excepted', 'excluded', 'reader'];
+  for (const name of [...barred, 'other']) {
+    ok(invite(world, name));
+    ok(world.join(name, name, idOf(name), name));
+  }
+  for (const user_id of ['excluded', 'reader'])
+    ok(world.run('ann', 'add_member', { ...PROJ, user_id, role: 'reader' }));
+  ok(world.run('ann', 'remove_member', { ...PROJ, user_id: 'excluded' }));
+
+  const follow = { ...FOLLOW, except: ['excepted'] };
+  const plan = planFollow(world.state, world.actor('ann'), { ...follow, is_new: false, as_operator: false }, 0);
+  ok(world.run('ann', 'follow_group', follow));
+  for (const code of barred) safety.not.ok(world.join('zed', 'zed', idOf(code), code).reply.ok, code);
+  assert.equal(
+    { revoked: plan.revoked_invitations, open: plan.open_invitations.map((row) => row.invitation_id) },
+    { revoked: barred.map(idOf).sort(), open: [idOf('other')] },
+  );
+  ok(world.join('zed', 'zed', idOf('other'), 'other'));
+});
+
+test('an earlier invitation to the project does not admit an excepted person', () => {
+  const world = firm({ follows: false });
+  ok(world.run('ann', 'invite', { ...PROJ, ...invitationOf('code'), uses: 5, life_ms: DAY_MS }));
+  ok(world.run('ann', 'follow_group', { ...FOLLOW, except: ['bob'] }));
+  safety.not.ok(world.run('bob', 'accept_invitation', invitationOf('code')).reply.ok);
+  ok(world.run('eve', 'accept_invitation', invitationOf('code')));
+});
+
+test("the preview of an account's removal names the projects that the successor joins through a department", () => {
+  const world = firm().group('fair', 'bob').group('closed', 'bob');
+  ok(asOperator(world, 'operator_follow_group', { ...FOLLOW, group_id: 'fair' }));
+  ok(asOperator(world, 'operator_follow_group', { ...FOLLOW, group_id: 'closed', except: ['eve'] }));
+  const { users } = world.state;
+  const plan = planRemoval(world.state, users.get('ann')!, users.get('eve')!, NO_VIEWER);
+  safety.match(
+    removalLines('ann', plan).join('\n'),
+    'The group sales passes to eve.\n  eve also joins the groups that follow it: fair.',
+  );
+  ok(world.runCluster('remove_user', { user_id: 'ann', successor: 'eve' }));
+  assert.equal([...users.get('eve')!.groups].map(({ id }) => id).sort(), ['fair', 'proj', 'sales']);
+});
+
+test('an invitation that would admit to too many groups is refused, when it is made and when it is used', () => {
+  const world = firm({ follows: false });
+  const departments = Array.from({ length: GROUPS_REACHED_MAX / FOLLOWERS_MAX }, (_, at) => `d${at}`);
+  const addProject = (from: string, group_id: string): void => {
+    ok(world.run('bob', 'create_group', { group_id }));
+    const { followings, groups } = world.state;
+    const following = { group: groups.get(group_id)!, source: groups.get(from)!, value: null, role: 'member' } as const;
+    // Written directly, since the commands would double the test's time.
+    world.state.change(noManifests, () => followings.set(following));
+  };
+  for (const id of departments) {
+    world.group(id, 'ann');
+    for (let at = 1; at < FOLLOWERS_MAX; at++) addProject(id, `${id}-${at}`);
+  }
+  const inviteToAll = (code: string): Applied =>
+    world.run('ann', 'invite', {
+      group_id: null,
+      further_groups: departments,
+      ...invitationOf(code),
+      uses: 5,
+      life_ms: DAY_MS,
+    });
+  ok(inviteToAll('early'));
+  ok(world.run('eve', 'accept_invitation', invitationOf('early')));
+  assert.is(world.state.users.get('eve')!.groups.size, GROUPS_REACHED_MAX);
+
+  addProject('d0', 'last');
+  refused(inviteToAll('late'), 'TOO_LARGE');
+  refused(world.run('cat', 'accept_invitation', invitationOf('early')), 'INVALID_INVITATION');
+});
+
+test("a project's open invitations include those to a department that the caller manages, and count the others", () => {
   const world = firm();
   ok(world.run('ann', 'make_admin', { ...PROJ, user_id: 'cat' }));
   ok(invite(world, 'code'));
   ok(world.run('ann', 'invite_guest', { ...SALES, ...invitationOf('guest'), uses: 5, life_ms: DAY_MS }));
-  const listedFor = (by: string) =>
-    listInvitations(world.state, world.actor(by), { ...PROJ, ...ALL }, 0).invitations.map((row) => row.invitation_id);
+  const listedFor = (by: string) => {
+    const listed = listInvitations(world.state, world.actor(by), { ...PROJ, ...ALL }, 0);
+    return { ids: listed.invitations.map((row) => row.invitation_id), others: listed.department_invitations };
+  };
   safety.equal(
     { ann: listedFor('ann'), cat: listedFor('cat') },
-    { ann: [invitationOf('code').invitation_id], cat: [] },
+    { ann: { ids: [invitationOf('code').invitation_id], others: undefined }, cat: { ids: [], others: 1 } },
   );
 });
 
