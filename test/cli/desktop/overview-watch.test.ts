@@ -174,6 +174,24 @@ test('a poll without queries still finds that a folder has gone', async () => {
   renameSync(ann.path('away'), ann.path('three'));
 });
 
+// Before the delivery below: the gateway drops its copy of that file at a time of its own, which is an event.
+test('a former member learns of no change in the group', async () => {
+  await untilQuiet();
+  await bob.call('create_group', { group_id: 'former', team: true });
+  await bob.call('add_member', { group_id: 'former', user_id: 'ann', role: 'admin' });
+  mkdirSync(ann.path('former'));
+  await ann.call('sync', { group_id: 'former', path: ann.path('former') });
+  await bob.call('remove_member', { group_id: 'former', user_id: 'ann' });
+  await until('the stream has nothing left to report', async () => !(await checkAtTracker()));
+
+  await bob.call('add_member', { group_id: 'former', user_id: 'cat', role: 'member' });
+  bob.write('former/plan.txt', 'only here');
+  await bob.call('sync', { group_id: 'former', path: bob.path('former') });
+  await bob.call('wait_for_folder', { group_id: 'former' });
+  assert.is(await checkAtTracker(), false);
+  await ann.call('unsync', { group_id: 'former' });
+});
+
 test("a suspended link is announced after the tracker's next check", async () => {
   ann.write('two/plan.txt', 'plan');
   await settle(ann, 'two');
@@ -249,22 +267,6 @@ test('a lost tracker hurries the next poll, and what happens before the stream r
   await bob.call('join_group', { group_id: 'later' });
   assert.equal((await poll()).due, ['bob asks to join later.']);
   await untilQuiet();
-});
-
-test('a former member learns of no change in the group', async () => {
-  await untilQuiet();
-  await bob.call('create_group', { group_id: 'former', team: true });
-  await bob.call('add_member', { group_id: 'former', user_id: 'ann', role: 'admin' });
-  mkdirSync(ann.path('former'));
-  await ann.call('sync', { group_id: 'former', path: ann.path('former') });
-  await bob.call('remove_member', { group_id: 'former', user_id: 'ann' });
-  await until('the stream has nothing left to report', async () => !(await checkAtTracker()));
-
-  await bob.call('add_member', { group_id: 'former', user_id: 'cat', role: 'member' });
-  bob.write('former/plan.txt', 'only here');
-  await bob.call('sync', { group_id: 'former', path: bob.path('former') });
-  await bob.call('wait_for_folder', { group_id: 'former' });
-  assert.is(await checkAtTracker(), false);
 });
 
 test("an icon's stream takes none of the places that folders need", async () => {
