@@ -89,6 +89,7 @@ function pageCases(page: string, open: (s: Scene) => Promise<Ask>): Case[] {
     settled(s, asker(method, { group_id: s.group, ...params }));
   const restore = async (asker: Ask, { group: group_id }: Scene) => {
     const { rows } = (await asker('list_trash', { group_id, limit: 100 })) as { rows: Record<string, unknown>[] };
+    if (rows.length === 0) throw new Error('The Trash is empty, so nothing would be measured');
     for (const { path, since, at } of rows) await asker('restore_deleted', { group_id, path, since, at });
   };
   const activity = { before: null, after: null, user_id: null, directory: '' };
@@ -106,7 +107,7 @@ function pageCases(page: string, open: (s: Scene) => Promise<Ask>): Case[] {
       `${page} trash`,
       'cp',
       via(
-        (s) => removeAll(s).then(() => open(s)),
+        (s) => archiveAll(s).then(() => open(s)),
         (asker, s) => settled(s, restore(asker, s)),
       ),
     ),
@@ -139,6 +140,21 @@ async function moveFolder(s: Scene): Promise<void> {
   renameSync(s.bob.root, moved);
   await s.bob.member.agreeing('sync', s.group, moved);
   await s.bob.ok('wait');
+}
+
+/** Has Bob download the tree, and then renames his copy. @returns its new path. */
+async function movedDownload(s: Scene): Promise<string> {
+  const moved = join(s.out, 'moved');
+  await s.bob.ok('download_file', `${TOP}/`, s.out);
+  renameSync(join(s.out, TOP), moved);
+  return moved;
+}
+
+async function lockAndUnlock(s: Scene): Promise<void> {
+  const { path } = s.files[0]!;
+  await s.ann.ok('lock', path);
+  await s.ann.ok('list_locks');
+  await s.ann.ok('unlock', path);
 }
 
 async function archiveAndReopen(s: Scene): Promise<void> {
@@ -285,7 +301,7 @@ export const CASES: readonly Case[] = [
   row(
     'mt restore_file',
     'cp',
-    after(removeAll, (s) => settled(s, s.ann.ok('restore_file', `${TOP}/`))),
+    after(archiveAll, (s) => settled(s, s.ann.ok('restore_file', `${TOP}/`))),
   ),
   row(
     'mt remove_snapshot',
@@ -307,6 +323,35 @@ export const CASES: readonly Case[] = [
     'mt remove_member',
     'ls',
     after(withBob, (s) => s.ann.member.agreeing('remove_member', s.group, 'bob')),
+  ),
+  row(
+    'mt leave_group',
+    'ls',
+    after(withBob, (s) => s.bob.member.agreeing('leave_group', s.group)),
+  ),
+  row('mt lock', 'ls', after(withBob, lockAndUnlock)),
+  row(
+    'mt allow_edits',
+    'ls',
+    after(withBob, (s) => settled(s, s.ann.member.agreeing('allow_edits', s.group, 'everyone'))),
+  ),
+  row(
+    'mt list_seeders',
+    'ls',
+    after(withBob, (s) => s.bob.ok('list_seeders', s.files[0]!.path)),
+  ),
+  row(
+    'mt show_downloads',
+    'ls',
+    after(
+      (s) => s.bob.ok('download_file', `${TOP}/`, s.out),
+      (s) => s.bob.member.ok('show_downloads'),
+    ),
+  ),
+  row(
+    'mt relocate',
+    'sha256sum',
+    via(movedDownload, (moved, s) => s.bob.ok('relocate', moved)),
   ),
 
   row(
