@@ -58,6 +58,7 @@ class FollowingHistory {
       [1, (user, group) => this.#transfer(user, group)],
       [1, (_, group) => this.#copy(group)],
       [2, (user, group) => this.#changeAccount(user, group)],
+      [1, (user) => this.#removeAccount(this.#ownerOf(random.pick(DEPARTMENTS)), user)],
       [1, (_, group) => this.#changeGroup(group)],
       [2, () => this.#followValue(random.pick(DEPARTMENTS))],
       [6, (user) => this.#reportValue(user, random.pick(DEPARTMENTS))],
@@ -219,17 +220,17 @@ class FollowingHistory {
       ok(world.runCluster('resume_user', { user_id }));
       ok(world.login(user_id));
     } else if (kind === 'remove') {
-      this.#removeAccount(user_id);
+      this.#removeAccount(user_id, null);
     } else if (world.runCluster('set_guest', { user_id, on: kind === 'guest' }).reply.ok) {
       model.guests[kind === 'guest' ? 'add' : 'delete'](user_id);
     }
   }
 
-  /** Removes an account, in half of the cases with a successor. The preview must name every group that they join. */
-  #removeAccount(user_id: string): void {
+  /** Removes an account. The preview must name every group that the successor joins through a department. */
+  #removeAccount(user_id: string, successorId: string | null): void {
     const { world, model } = this;
     const { state } = world;
-    const successor = this.#random.chance(0.5) ? state.users.get(this.#random.pick(PEOPLE))! : null;
+    const successor = successorId === null ? null : state.users.get(successorId)!;
     const { groups } = planRemoval(state, state.users.get(user_id)!, successor, NO_VIEWER);
     const removal = { user_id, yes: true, ...(successor && { successor: successor.id }) } as const;
     const { reply, events } = world.runCluster('remove_user', removal);
