@@ -1221,8 +1221,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'log archive: a bucket deletes without a listing',
     file: 'daemon/bucket/keeper/bucket-log.ts',
-    find: 'return this.#writer.requireListing(signal);',
-    replace: 'return Promise.resolve();',
+    find: 'await this.#writer.requireListing(AbortSignal.any([signal, owning]));',
+    replace: '',
     test: [BUCKET, 'gone back to a disk image'],
   },
   {
