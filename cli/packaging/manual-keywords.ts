@@ -48,7 +48,7 @@ export const KEYWORDS: Readonly<Record<string, string>> = {
   'large-groups/keepers': 'always-on computer, second copy, replica, redundancy',
 
   undo: 'recycle bin, trash, undelete, recover a deleted file, deleted file back, previous version, version history, file versioning, revert, overwritten, someone overwrote my file, accidentally deleted, restore a file',
-  'undo/the-archive': 'stversions, mt-kept',
+  'undo/the-version-archive': 'stversions, mt-kept',
   'undo/rewind': 'roll back, point in time, go back to yesterday, restore a whole folder',
   'undo/snapshots': 'freeze, tag, milestone, checkpoint',
   'undo/retention': 'how long are deleted files kept, old versions take space',

@@ -106,7 +106,7 @@ test('the manual names no source file, because packages have none', () => {
 test('every command and flag of mt that a page names exists', async () => {
   const unknown: string[] = [];
   for (const page of pages) {
-    for (const line of found(page, /(?:^|`|&& )mt ([a-z][^`#&\n]*)/gm)) {
+    for (const line of found(page, /(?:^|`|&& |\$ )mt ([a-z][^`#&\n]*)/gm)) {
       const [word, ...rest] = line.split(' ');
       if (['help', 'peerd', 'trackerd'].includes(word!)) continue;
       const name = commandNamed(word!);

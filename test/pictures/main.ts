@@ -1,16 +1,15 @@
 // npm run pictures: types the tour at real programs, and draws what the terminals showed, for docs/start/tour.md. It
-// runs in a network namespace of its own, and so needs root.
+// runs in a network namespace of its own.
 //
 //   npm run pictures                into docs/pictures/
 //   npm run pictures -- /some/dir   elsewhere
-import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { makeFile } from '../harness/files.ts';
 import { BINS, PROJECT } from '../harness/program.ts';
 import { type Computer, withComputers } from '../harness/server.ts';
 import { inWorld, type World } from '../harness/world.ts';
+import { enterOwnNetwork } from './own-network.ts';
 import { Screen } from './screen.ts';
 import { toSvg } from './svg.ts';
 import { COLUMNS, Terminal } from './terminal.ts';
@@ -201,14 +200,8 @@ const drawFailover = inWorld(
   { addresses: [5353, 5354, 5355, 18_000].map((port) => ({ host: '127.0.0.1', port })) },
 );
 
-// Only a new namespace has no interface that is up.
-if (Object.keys(networkInterfaces()).length > 0) {
-  process.exitCode = spawnSync('unshare', ['--net', ...process.argv], { stdio: 'inherit' }).status ?? 1;
-} else {
-  const network = ['link add eth0 type veth peer name eth1', 'addr add 192.168.1.10/24 dev eth0'];
-  const up = ['lo', 'eth0', 'eth1'].map((name) => `link set ${name} up`);
-  execFileSync('ip', ['-batch', '-'], { input: [...network, ...up, 'route add default via 192.168.1.1\n'].join('\n') });
-  mkdirSync(folder, { recursive: true });
-  await drawTeam();
-  await drawFailover();
-}
+const refusal = enterOwnNetwork();
+if (refusal !== null) throw new Error(refusal);
+mkdirSync(folder, { recursive: true });
+await drawTeam();
+await drawFailover();

@@ -4,17 +4,24 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../harness/until.ts';
 
 export const COLUMNS = 106;
-const SHOWN_MS_MAX = 35_000;
+const SHOWN_MS_MAX = 120_000;
 const KEY_MS = 120;
+
+export interface TerminalOptions {
+  readonly hostName: string;
+  readonly cwd: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly columns?: number;
+}
 
 export class Terminal {
   readonly child: ChildProcessWithoutNullStreams;
   readonly #ended: Promise<void>;
   output = '';
 
-  constructor(line: string, options: { hostName: string; cwd: string; env: NodeJS.ProcessEnv }) {
+  constructor(line: string, options: TerminalOptions) {
     const env = { ...options.env, SHELL: '/bin/bash', TERM: 'xterm-256color', LANG: 'C.UTF-8' };
-    const script = `hostname ${options.hostName}; stty cols ${COLUMNS} rows 40; ${line}`;
+    const script = `hostname ${options.hostName}; stty cols ${options.columns ?? COLUMNS} rows 40; ${line}`;
     this.child = spawn('unshare', ['--uts', 'script', '-qefc', script, '/dev/null'], { cwd: options.cwd, env });
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.output += text;

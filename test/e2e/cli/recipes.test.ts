@@ -11,7 +11,7 @@ import { until } from '../../harness/until.ts';
 import type { Daemon } from '../../harness/world.ts';
 
 const PAGE = readFileSync(new URL('../../../docs/use/datasets.md', import.meta.url), 'utf8');
-const BLOCKS = [...PAGE.matchAll(/^```(?!sh\n)\w+\n(.*?)^```/gms)].map(([, block]) => block!);
+const BLOCKS = [...PAGE.matchAll(/^```(?!sh\n|console\n)\w+\n(.*?)^```/gms)].map(([, block]) => block!);
 assert.is(BLOCKS.length, 2, 'blocks without a test');
 const [AFTER_SYNC, CRONTAB] = BLOCKS as [string, string];
 

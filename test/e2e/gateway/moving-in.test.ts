@@ -15,7 +15,7 @@ import { until } from '../../harness/until.ts';
 import { DavApp } from '../../harness/webdav.ts';
 
 const PAGE = readFileSync(new URL('../../../docs/use/moving-in.md', import.meta.url), 'utf8');
-const COMMANDS = [...PAGE.matchAll(/^ +rclone (.*)$/gm)].map(([, words]) => words!);
+const COMMANDS = [...PAGE.matchAll(/^ +ann\$ rclone (.*)$/gm)].map(([, words]) => words!);
 const [CONFIGURE, COPY, CHECK] = COMMANDS as [string, string, string];
 assert.is(COMMANDS.length, 3, 'commands without a test');
 
@@ -38,10 +38,7 @@ async function setUp(scene: Scene) {
   const report = scene.ann.path(`${scene.group}-report.txt`);
   const wordsOf = (command: string) => command.replace('report.txt', report).split(' ');
   const rclone = (command: string) => runTool('rclone', wordsOf(command), env);
-  const configure = CONFIGURE.replace('https://files.example.org/dav/lab/', app.url).replace(
-    '<password>',
-    app.password,
-  );
+  const configure = CONFIGURE.replace('https://files.example.org/dav/lab/', app.url).replace(/mtapp-\S+/, app.password);
   assert.is((await rclone(configure)).code, 0);
 
   /** Returns the comparison's exit number, and the report's lines that are not matches. */

@@ -1,6 +1,6 @@
-// Types the commands of the README, the tour, "The core" and "Datasets and scripts" into bash. Only the addresses
-// differ, and `npx` is a script that starts the built program directly. from-checkout.test.ts runs the real npx with
-// the project's own tracker_info.txt.
+// Types the `sh` blocks of the README, "The core" and "Datasets and scripts" into bash. Only the addresses differ, and
+// `npx` is a script that starts the built program directly. from-checkout.test.ts runs the real npx with the project's
+// own tracker_info.txt. The tests of ../manual/ run the transcripts.
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -56,7 +56,7 @@ class Shell {
 }
 
 test(
-  'the documented commands start a server, sync a folder, undo a change and make a link',
+  'the documented commands start a server and sync a folder',
   withComputers(async (add, world) => {
     const server = add('server');
     const laptop = add('laptop');
@@ -75,20 +75,8 @@ test(
     const code = (await ann.type(invite!)).trim();
     assert.equal(blocksOf('# mini-torrent')[1], [joinByCode, sync]);
     await answer(laptop, `${joinByCode!.replace('<code>', code)} --quiet`, newAccount('bob'));
-    await bob.type(`${sync} && mt wait lab`);
-
-    for (const line of blocksOf('## Undo and links', 'docs/start/tour.md')[0]!) {
-      if (line.startsWith('mt rewind')) {
-        safety.is(await bob.type('cat Team/plan.txt Team/junk.txt'), 'draft\njunk\n');
-        await answer(laptop, line, { 'Rewind for every member?': 'y' });
-      } else await bob.type(line);
-    }
-    await bob.type('mt wait lab --everyone');
+    await bob.type(`${sync} && echo draft > Team/plan.txt && mt wait lab --everyone`);
     safety.is(readFileSync(server.state('stored-groups/lab/plan.txt'), 'utf8'), 'draft\n');
-    assert.not(existsSync(laptop.path('Team', 'junk.txt')));
-    const url = /http\S+\/s\/\w+/.exec(bob.stdout)![0];
-    const response = await fetch(url.replace('/s/', '/d/'), { headers: { connection: 'close' } });
-    assert.is(await response.text(), 'draft\n');
   }),
 );
 
@@ -110,13 +98,6 @@ test(
     assert.not.match(await shell.type(status!), 'unreachable');
     await shell.type(kill!);
     assert.match(await shell.type(afterwards!), 'unreachable');
-
-    const readme = readFileSync(`${PROJECT}/README.md`, 'utf8');
-    const [login, upload, download] = [...readme.matchAll(/^\w+\$ (mt [^#\n]*)/gm)].map(([, line]) => line!);
-    await shell.type('ann logout && echo talk > talk.mp4 && mkdir bob');
-    await shell.type(`echo ann-secret | MT_SOCKET=$T/ann.sock ${login} --password-stdin`);
-    await shell.type(`MT_SOCKET=$T/ann.sock ${upload}`);
-    await shell.type(`(cd bob && MT_SOCKET=$T/bob.sock ${download}) && cmp talk.mp4 bob/talk.mp4`);
 
     await shell.type(end);
     await shell.type('wait');
@@ -146,7 +127,7 @@ test(
     await atTerminal(world, server, ['join', '--quiet'], newAccount('ann'));
     await ann.type('mkdir -p Team/images && echo one > Team/labels.csv && echo cat > Team/images/1.png');
     await ann.type('mt create_group lab --team && mt sync lab Team --yes');
-    await ann.type(scriptOf('Publishing'));
+    await ann.type('mt wait lab --everyone && mt snapshot lab run-1');
     const code = (await ann.type(scriptOf('Joining unattended'))).trim();
     await job.type(`CODE=${code} PASSWORD=a-long-secret`);
 
