@@ -51,8 +51,8 @@ testTranscripts({
       stage.computer('bob').env.MT_PEERD_ADDRESS = '192.168.1.21:18001';
       return startOffice(stage);
     },
-    // These checks are not about the network.
-    omits: [/^\w+ +(socket|version|login|disk|open files|keys|hashing|shares) .*$/gm],
+    // These checks are not about the network, or need computers with networks of their own.
+    omits: [/^\w+ +(socket|version|login|from outside|disk|open files|keys|hashing|shares) .*$/gm],
   },
 
   'docs/operate/trackers.md': {
