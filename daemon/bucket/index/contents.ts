@@ -246,11 +246,15 @@ export class Contents {
     return statement.pluck().all(this.#group, limit) as string[];
   }
 
-  /** Returns the first revision that needs a content which is not stored. A retired one counts until it is tried. */
+  /**
+   * Returns the first revision that needs a content which is not stored. A retired one counts until it is tried, which
+   * a wanted one without a path never is.
+   */
   firstPendingRevision(): number | null {
     const statement = this.#sql(`SELECT revision FROM contents INDEXED BY by_revision
       WHERE grp = ? AND ${SELECTIONS.unstored} AND intent IS NULL AND (standing = 'current'
-        OR standing = 'retired' AND state IN ('wanted', 'unsure') AND coalesce(failure, 'bucket') = 'bucket')
+        OR standing = 'retired' AND (state = 'unsure' OR state = 'wanted' AND path IS NOT NULL)
+          AND coalesce(failure, 'bucket') = 'bucket')
       ORDER BY revision LIMIT 1`);
     return (statement.pluck().get(this.#group) as number | undefined) ?? null;
   }

@@ -127,6 +127,11 @@ test('a counted content that a first listing omits is not released', async () =>
   assert.ok(timeline.some((line) => line.includes('the power is cut')));
 });
 
+test('an earlier version of which a listing finds only the marker does not hold up the report', async () => {
+  const { timeline } = await new Simulation(766).run();
+  assert.ok(timeline.some((line) => line.includes('+ -ABBD')));
+});
+
 test('retries of earlier versions that nobody has cause no report and no request', async () => {
   const saves = Array<Step>(5).fill('save');
   assert.equal(stored(await story('toggleMember', ...saves, 'dropVersions')), ['c4']);
