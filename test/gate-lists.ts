@@ -67,6 +67,7 @@ const LONG = files(
   'cluster/state/rewind',
   'cluster/state/rules/groups/archiving',
   'daemon/bucket/objects/garage',
+  'daemon/bucket/store',
   'daemon/control/purge-item-versions',
   'daemon/control/purge-version-copies',
   'cluster/state/rules/groups/computers',
@@ -260,6 +261,7 @@ const REQUIRED = files(
   'e2e/folders/own-actions',
   'e2e/folders/private-files',
   // Too costly for every day, but they guard against loss.
+  'daemon/bucket/store',
   'daemon/control/files/entry-edits',
   'e2e/folders/acls-on-macos',
   'sim/whole/seeds',

@@ -1,90 +1,37 @@
-// A store in a bucket, with a real tracker, whole daemons and an S3 server.
+// A store in a bucket, with a real tracker, whole daemons and an S3 server. store-guards has the everyday cases.
 import { randomBytes } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { speedUpSchedules } from '../../../daemon/base/system/ticks.ts';
 import { failsWith } from '../../harness/fails-with.ts';
-import { S3Server, STORE_KEY } from '../../harness/s3-server.ts';
+import { STORE_KEY } from '../../harness/s3-server.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
-import { LocalTeam } from '../local-team.ts';
-import { startBucketStore } from './local-store.ts';
 import { readPlainHead } from './objects/plain-reader.ts';
+import {
+  ann,
+  CACHE_SIZE,
+  cachedSizes,
+  contentCalls,
+  contentKeys,
+  download,
+  free,
+  group_id,
+  isOfContent,
+  MIB,
+  pathOf,
+  s3,
+  settle,
+  startStoreAgain,
+  status,
+  store,
+  storeFiles,
+  storeSuite,
+  team,
+  write,
+} from './store-scene.ts';
 
-const MIB = 2 ** 20;
-const CACHE_SIZE = 8 * MIB;
-
-speedUpSchedules(10);
-const s3 = await S3Server.start();
-const team = await LocalTeam.start();
-const ann = await team.member('ann');
-const limits = { groups_per_user: 99, files_per_user: 100_000, by_invitation: true };
-await team.cluster.administer({ type: 'set_limits', payload: limits });
-let store = await startBucketStore(team, s3.access(), { cacheSize: CACHE_SIZE });
-let group_id = '';
-let groupCount = 0;
-
-const test = suite('a store in a bucket');
-test.before.each(startGroup);
-test.after(async () => {
-  await store.daemon.close();
-  await team.close();
-  await s3[Symbol.asyncDispose]();
-});
-
-const pathOf = (name: string): string => ann.path(join(group_id, name));
-const write = (name: string, content: string | Buffer): string => ann.write(join(group_id, name), content);
-const settle = (timeout_ms = 30_000) => ann.call('wait_for_folder', { group_id, everyone: true, timeout_ms });
-const status = () => store.call('bucket_status', {});
-const isOfContent = (key: string): boolean => key !== 'owner' && !key.startsWith('log/');
-const contentKeys = (): string[] => [...s3.objects.keys()].filter(isOfContent);
-const contentCalls = (): string[] => s3.calls.filter(({ key }) => isOfContent(key)).map(({ operation }) => operation);
-
-/** Returns the sizes of the entries in the store's cache. */
-function cachedSizes(): number[] {
-  const directory = join(team.dir, 'store-data/bucket/cache');
-  return readdirSync(directory).map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0);
-}
-
-async function startGroup(): Promise<void> {
-  group_id = `team-${++groupCount}`;
-  await ann.call('create_group', { group_id, team: true });
-  mkdirSync(pathOf(''), { recursive: true });
-  await ann.call('sync', { group_id, path: pathOf('') });
-  await settle();
-  s3.takeCounts();
-}
-
-/** Stores files, and returns the keys of their objects. */
-async function storeFiles(files: Record<string, string | Buffer>): Promise<string[]> {
-  const before = contentKeys();
-  for (const [name, content] of Object.entries(files)) write(name, content);
-  await settle();
-  return contentKeys().filter((key) => !before.includes(key));
-}
-
-async function free(...paths: string[]): Promise<number> {
-  return (await ann.call('free', { group_id, paths })).files;
-}
-
-async function download(file_name: string, options: { version?: number } = {}): Promise<Buffer> {
-  const destination = ann.path(randomBytes(4).toString('hex'));
-  mkdirSync(destination);
-  await ann.call('download_file', { group_id, file_name, destination, ...options });
-  return readFileSync(join(destination, file_name));
-}
+const test = storeSuite('a store in a bucket');
 
 test('empty, small, staged and streamed files are stored, freed on its proof, and served', async () => {
   const files = {
@@ -164,7 +111,7 @@ test('after a stop, which empties the cache, an edit is a delta from the version
   await storeFiles({ file: content });
   await store.daemon.close();
   safety.equal(cachedSizes(), []);
-  store = await startBucketStore(team, s3.access(), { cacheSize: CACHE_SIZE });
+  await startStoreAgain(s3.access(), { cacheSize: CACHE_SIZE });
   s3.takeCounts();
   await storeFiles({ file: content.fill(1, 0, 10) });
   assert.ok(s3.bytesRead >= 3 * MIB, 'the basis was read');
@@ -178,18 +125,6 @@ test('a directory that was shared as one item is stored', async () => {
   await ann.call('upload_file', { group_id, path: ann.path('bundle') });
   await settle();
   assert.is(contentKeys().length, before + 1);
-});
-
-test('while the bucket refuses uploads, nothing is claimed and the status names it, and then the store catches up', async () => {
-  s3.fault = ({ operation }) => (operation === 'PUT' ? { status: 403, code: 'AccessDenied' } : null);
-  write('file', 'during the outage');
-  await until('the status has a problem', async () => (await status()).problem);
-  await failsWith('TIMEOUT', settle(200));
-  safety.is((await store.daemon.context.client.listAll('list_own_copies', { group_id }, {})).length, 0);
-
-  s3.fault = () => null;
-  await settle();
-  assert.is((await status()).problem, null);
 });
 
 test('a full bucket is reported until the refused content is stored, although small objects fit', async () => {
@@ -224,18 +159,6 @@ test('a freed file whose object was falsely reported missing is read again soon'
   await until('it counts again', async () => (await status()).damaged === 0);
 });
 
-test('a content whose object is gone is not confirmed, and is stored again', async () => {
-  const [key] = await storeFiles({ file: 'lost by the provider' });
-  s3.objects.delete(key!);
-  s3.fault = ({ operation }) => (operation === 'PUT' ? { status: 403, code: 'AccessDenied' } : null);
-  await ann.call('free', { group_id, paths: ['file'] }).catch(() => {});
-  safety.ok(existsSync(pathOf('file')));
-  assert.is((await status()).damaged, 1);
-
-  s3.fault = () => null;
-  await until('it is repaired', async () => s3.objects.has(key!) && (await status()).damaged === 0);
-});
-
 test('a check names a corrupt content, which is then repaired', async () => {
   const [key] = await storeFiles({ file: 'corrupted by the provider' });
   s3.objects.get(key!)![20]! ^= 1;
@@ -246,22 +169,6 @@ test('a check names a corrupt content, which is then repaired', async () => {
   s3.fault = () => null;
   await until('it is repaired', async () => (await status()).damaged === 0);
   assert.is((await store.call('bucket_check', { all: true })).damaged, 0);
-});
-
-test('a content with a listed but refused object is neither confirmed nor counted, also after an upload', async () => {
-  const first = (await storeFiles({ file: randomBytes(8 * MIB + 1) })).find((key) => key.includes('/p-'));
-  let uploadCount = 0;
-  s3.fault = ({ operation, key }) => {
-    if (key === first && operation === 'PUT') uploadCount++;
-    return key === first && operation === 'GET' ? { status: 403, code: 'InvalidObjectState' } : null;
-  };
-  await ann.call('free', { group_id, paths: ['file'] }).catch(() => {});
-  safety.ok(existsSync(pathOf('file')));
-  await until('its upload is repeated', () => uploadCount > 1);
-  safety.is((await status()).damaged, 1);
-
-  s3.fault = () => null;
-  await until('it is repaired', async () => (await status()).damaged === 0);
 });
 
 test('a check marks a refused content away, and none while the bucket refuses everything', async () => {
@@ -306,22 +213,6 @@ test('versions share parts, a free refuses a lost and a corrupt one, and a repai
   safety.ok((await download('file')).equals(second));
 });
 
-test('a purge deletes the objects of every version of its path, and no others', async () => {
-  const purged = [...(await storeFiles({ secret: 'first' })), ...(await storeFiles({ secret: 'second' }))];
-  const [kept] = await storeFiles({ other: 'stays' });
-  rmSync(pathOf('secret'));
-  await settle();
-  assert.equal(
-    purged.map((key) => s3.objects.has(key)),
-    [true, true],
-  );
-
-  await ann.call('purge', { group_id, path: 'secret' });
-  await settle();
-  safety.not.ok(purged.some((key) => s3.objects.has(key)));
-  safety.ok(s3.objects.has(kept!));
-});
-
 test('a group that is no longer stored stays in the bucket until its owner wants it deleted', async () => {
   const [key] = await storeFiles({ file: 'left over' });
   await failsWith('INVALID_ARGUMENT', store.call('bucket_forget', { group_id, dry_run: false }));
@@ -343,7 +234,7 @@ test('a new server serves the bucket, writes only after it has taken it, and doe
   await free('old');
   await store.daemon.close();
   s3.takeCounts();
-  store = await startBucketStore(team, s3.access(), { name: 'second' });
+  await startStoreAgain(s3.access(), { name: 'second' });
   await settle();
   assert.is(String(await download('old')), 'only in the bucket');
 
@@ -364,7 +255,7 @@ test('a store that starts without its bucket deletes the cache that a crash has 
   await store.daemon.close();
   const cache = join(team.dir, 'second-data/bucket/cache');
   writeFileSync(join(cache, 'kept'), 'secret');
-  store = await startBucketStore(team, null, { name: 'second' });
+  await startStoreAgain(null, { name: 'second' });
   safety.not.ok(existsSync(cache));
 });
 

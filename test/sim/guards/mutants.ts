@@ -272,7 +272,7 @@ export const MUTANTS: readonly GuardMutant[] = [
     file: 'daemon/bucket/objects/headed.ts',
     find: '[request(sample), ',
     replace: '[',
-    test: ['daemon/bucket/store', 'listed but refused object'],
+    test: ['daemon/bucket/store-guards', 'listed but refused object'],
   },
   {
     name: "copies: another daemon's marker stays",
