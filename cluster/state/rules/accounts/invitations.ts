@@ -199,6 +199,7 @@ export function requireInvitationFor(state: State, id: string, secretHash: Uint8
     );
     throw new MtError('INVALID_INVITATION', reason, 'Ask its maker for one invitation to each group.');
   }
+  if (user) requireNoGainByGuestInvitation(state, invitation, user);
   if (!invitation.exclusions.has(userId)) return invitation;
   const groupIds = invitation.groups.map(({ id }) => id);
   throw new MtError(
@@ -211,6 +212,24 @@ export function requireInvitationFor(state: State, id: string, secretHash: Uint8
       'Ask for a new one, or ask to join: ',
       `mt join_group ${groupIds.length === 1 ? groupIds[0] : '<group_id>'}`,
     ),
+  );
+}
+
+/**
+ * Refuses a guest's invitation to a department for a full account. That account would also join the following groups,
+ * which neither the invitation's maker nor their managers expect of a guest.
+ */
+function requireNoGainByGuestInvitation({ followings }: State, invitation: Invitation, user: User): void {
+  if (!invitation.isForGuest || user.isGuest) return;
+  const department = invitation.groups.find(
+    (group) => !group.members.has(user.id) && followings.from(group).length > 0,
+  );
+  if (department === undefined) return;
+  const reason = `This invitation is for a guest, and ${user.id} would also join the groups that follow ${department.id}`;
+  throw new MtError(
+    'INVALID_INVITATION',
+    withCause(reason, 'ask_for_invitation'),
+    'Ask its maker for an invitation that is not for a guest.',
   );
 }
 

@@ -296,6 +296,15 @@ test("a project's open invitations include those to a department that the caller
   );
 });
 
+test("a guest's invitation to a department gives a full account none of its projects", () => {
+  const world = firm();
+  const code = invitationOf('guest');
+  ok(world.run('ann', 'invite_guest', { ...SALES, ...code, uses: 5, life_ms: DAY_MS }));
+  refused(world.run('eve', 'accept_invitation', code), 'INVALID_INVITATION');
+  ok(world.join('gil', 'gil', code.invitation_id, 'guest'));
+  safety.is(peopleOf(world), 'ann bob cat dan');
+});
+
 test("an operator needs a recent code to make a guest of somebody with a project's last copy", () => {
   const world = firm();
   publish(world, 'bob', 'proj', 'draft');
