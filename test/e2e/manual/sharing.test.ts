@@ -36,6 +36,8 @@ testTranscripts({
       stage.write('ann', { 'old/Projects/plan.txt': 'We leave on Monday.\n', 'old/Projects/Maps/lake.png': 300_000 });
       await stage.run('ann', 'rclone config create old alias remote=$HOME/old');
     },
+    // rclone prints its settings in a random order.
+    omits: [/^\w+ = .*$/gm],
   },
 
   'docs/use/datasets.md': {
