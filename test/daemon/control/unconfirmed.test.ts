@@ -322,7 +322,10 @@ test("following names the department's open invitations, and leaving with a proj
   await mtHere(['invite', 'sales'], { socket: ann.daemon.socket });
   const [invitation] = (await ann.call('list_invitations', sales)).invitations;
   const { stderr } = await mt(ann, 'add_member', '--from', 'sales', '--follow', '--yes');
-  safety.match(stderr, `These invitations to sales will admit to ${group_id} too: ${invitation!.invitation_id}`);
+  safety.match(
+    stderr,
+    `These invitations to sales will also let people into ${group_id}: ${invitation!.invitation_id}`,
+  );
   await ann.call('make_admin', { group_id, user_id: 'bob' });
   safety.match((await mt(bob, 'invitations')).stderr, '1 open invitation to a department admits to this group too.');
 

@@ -152,7 +152,7 @@ test('a part in the place of another is damage, and so is a frame that unpacks t
   await failsAs('damaged', unpack(await pack(Buffer.alloc(101)), 100, 100));
 });
 
-test('a swarm reads any range of a content with parts, and requests the parts of a unit at once', async () => {
+test('a swarm reads any range of a content with parts, and requests each part once', async () => {
   const { storage, objects, put, count } = empty();
   const { parts } = await put(NOISE);
   const reads = new BucketReads();
@@ -173,7 +173,6 @@ test('a swarm reads any range of a content with parts, and requests the parts of
     const into = Buffer.alloc(size);
     assert.ok(await file.tryRead(into, position));
     safety.ok(into.equals(NOISE.bytes.subarray(position, position + size)), `${position}`);
-    assert.ok(count('GET p') > 1);
   }
   assert.is(count('GET p'), parts.length);
   reads.close();

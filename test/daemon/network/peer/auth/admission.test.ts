@@ -185,6 +185,8 @@ test('frames before the hello, of the other side, or broken end the connection w
   });
   const block = Buffer.alloc(BLOCK_FRAME_HEADER_SIZE + 10);
   writeBlockFrameHeader(block, { piece: 0, offset: 0, size: 10 });
+  // In one write, because a seeder may answer a valid bitfield with content if the peer seems distant.
+  const afterBitfield = (frame: Buffer) => Buffer.concat([encodePeerFrame('bitfield', [new Uint8Array(1)]), frame]);
   const attacks: Record<string, Buffer[]> = {
     'no hello': [encodePeerFrame('accept', [0, 0, [], false])],
     'a block from the dialler': [hello, block],
@@ -192,15 +194,10 @@ test('frames before the hello, of the other side, or broken end the connection w
     'two hellos': [hello, hello],
     rubbish: [randomBytes(4_000)],
     'a bitfield of another size': [hello, encodePeerFrame('bitfield', [new Uint8Array(1_000)])],
-    'a piece that does not exist': [
-      hello,
-      encodePeerFrame('bitfield', [new Uint8Array(1)]),
-      encodePeerFrame('have', [8_191]),
-    ],
+    'a piece that does not exist': [hello, afterBitfield(encodePeerFrame('have', [8_191]))],
     'an accept of nothing that was offered': [
       hello,
-      encodePeerFrame('bitfield', [new Uint8Array(1)]),
-      encodePeerFrame('accept', [8_000, 8_000, [], false]),
+      afterBitfield(encodePeerFrame('accept', [8_000, 8_000, [], false])),
     ],
   };
   for (const [what, frames] of Object.entries(attacks)) {
