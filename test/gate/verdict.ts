@@ -20,6 +20,9 @@ interface Demands {
   skipsForbiddenBy: string | null;
 }
 
+/** A call of `.run()`, or of a helper that defines a suite and runs it. */
+const RUNS_SUITE = /^\s*[\w.]+\.run\(\);?$|^(runSideBySide|testTranscripts|await runWithBucketStores)\(/gm;
+
 export function judge(exit: Exit, demands: Demands): Verdict {
   const verdict = readTotals(exit, demands);
   if (exit.isUnsafe) verdict.problems.unshift('an assertion of loss, leak or access failed');
@@ -64,7 +67,7 @@ function readTotals(exit: Exit, { source, limitMs, skipsForbiddenBy }: Demands):
 function sourceProblems(source: string): string[] {
   const problems: string[] = [];
   const suites = [...source.matchAll(/= suite(?:<[^\n]*>)?\(/g)].length;
-  const runs = [...source.matchAll(/^\s*[\w.]+\.run\(\);?$|^runSideBySide\(|^await runWithBucketStores\(/gm)].length;
+  const runs = [...source.matchAll(RUNS_SUITE)].length;
   if (runs < Math.max(1, suites)) problems.push(`${suites} suites, but ${runs} are run: .run() is missing`);
   if (/^\s*\w+\.only\(/m.test(source)) problems.push('a .only is left');
   return problems;
