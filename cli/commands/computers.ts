@@ -20,7 +20,7 @@ import {
 import { escapeForTerminal } from '../render/escape.ts';
 
 const LATE_THEFT_HINT = 'If it is already retired or logged out, run: mt computers --stolen';
-const THEFT_HINT = 'If it is lost or stolen, answer n and add --stolen.';
+const THEFT_HINT = 'If that computer is lost or stolen, answer n and add --stolen.';
 
 export default class Computers extends BaseCommand<'computers'> {
   static override description = `Lists your computers, or a group's, and retires one that is lost or gone.

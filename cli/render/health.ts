@@ -38,8 +38,9 @@ function logArchiveText({ place, archived_at, behind_since, has_base, problem }:
   const parts = [
     archived_at === null ? `not archived in ${where} yet` : `archived in ${where}, last at ${formatTime(archived_at)}`,
   ];
-  if (behind_since !== null) parts.push(`changes have waited since ${formatTime(behind_since)}`);
-  if (!has_base) parts.push(`it continues no ${place === 'backup' ? 'backup' : 'off-site copy'}`);
+  if (behind_since !== null) parts.push(`it lacks the changes since ${formatTime(behind_since)}`);
+  if (!has_base)
+    parts.push(`a restore cannot use it until the next ${place === 'backup' ? 'backup' : 'off-site copy'}`);
   return parts.join('; ') + (problem === null ? '' : `. ${problem}`);
 }
 
@@ -50,7 +51,7 @@ export function bucketFacts(bucket: BucketStatus | null | undefined): (readonly 
   const checked = checked_at === null ? 'not checked yet' : `checked ${formatTime(checked_at)}`;
   return [
     ['bucket', `${contents} files and versions, ${pending} waiting; the only copy of ${plural(only_here, 'file')}`],
-    ['', `${checked}; reading all of it back takes ${plural(full_check_days, 'day')}`],
+    ['', `${checked}; the weekly checks read all of it within ${plural(full_check_days, 'day')}`],
   ];
 }
 

@@ -188,7 +188,7 @@ function laterWarning(later: readonly OtherTimeline[]): string {
 /** Says how far a restore reaches. */
 export function logEndText({ log_entries, log_ends_at }: Pick<Restored, 'log_entries' | 'log_ends_at'>): string {
   const added = log_entries > 0 ? `, ${plural(log_entries, 'entry', 'entries')} after the backup` : '';
-  return `The log ends at ${formatLogTime(log_ends_at)}${added}. Options and keys are the backup's.`;
+  return `The log ends at ${formatLogTime(log_ends_at)}${added}. The options and keys come from the backup.`;
 }
 
 async function installBackup({ file, log, daemon, files }: RestoreRequest) {

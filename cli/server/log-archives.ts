@@ -155,8 +155,8 @@ function behindMessage(
   }
   if (baselessSinceMs === null || (isBaseComing && !isOverdue(baselessSinceMs))) return null;
   return name === 'backup'
-    ? `The log archive in ${path} continues no backup yet, so a restore cannot use it. The server makes that backup as soon as it can.`
-    : `The log archive in ${path} continues no off-site copy, so a restore cannot use it. See: mt offsite status`;
+    ? `The log archive in ${path} has no backup to start from, so a restore cannot use it. The server makes that backup as soon as it can.`
+    : `The log archive in ${path} has no off-site copy to start from, so a restore cannot use it. See: mt offsite status`;
 }
 
 function isOverdue(sinceMs: number | null): boolean {
