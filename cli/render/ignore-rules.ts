@@ -49,7 +49,8 @@ function pathLines(paths: readonly string[], more: number): string[] {
 }
 
 /** What becomes of the other members' files when a rule of the group is removed or negated. */
-export const OTHERS_WAIT = "On other computers, the files that have been ignored wait for their users' confirmation.";
+export const OTHERS_WAIT =
+  "On other computers, the files that have been ignored wait for their users' confirmation. Temporary and system files do not wait if only a default rule has covered them.";
 
 /** Returns the suffix that counts the paths that an ignore rule matches, or '' if there are none. */
 export function matchesText(count: number | null): string {
