@@ -511,6 +511,18 @@ test("no group publishes a directory inside another's folder, or around its watc
   await START.sync(bob, sales, bob.path('empty'));
 });
 
+test("a hidden folder that ends in an ignored directory is not revealed to the outer folder's group", async () => {
+  await sync(bob, lab, bob.path());
+  await ignoreLocally(bob, 'hidden');
+  mkdirSync(bob.path('hidden/sales'), { recursive: true });
+  await bob.call('sync_in_drive', { group_id: sales, path: bob.path('hidden/sales') });
+  bob.write('hidden/sales/offer', 'offer');
+  await settle(bob, sales);
+  await bob.call('unsync', { group_id: sales, yes: true });
+  await settle(bob, lab);
+  safety.equal(await listed(lab), []);
+});
+
 test("another daemon's folder is refused for another group until its marker is deleted", async () => {
   ann.write('Clients/list', 'list');
   await sync(ann, lab, ann.path());
