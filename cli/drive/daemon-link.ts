@@ -34,8 +34,8 @@ export class DaemonLink {
   }
 
   /** Runs `watch_drive` to its end. */
-  async watch(groupId: string | null, onEvent: (event: DriveEvent) => void): Promise<void> {
-    await this.#events.rpc('watch_drive', { group_id: groupId }, { signal: this.#closed.signal, onEvent });
+  async watch(params: ControlParams<'watch_drive'>, onEvent: (event: DriveEvent) => void): Promise<void> {
+    await this.#events.rpc('watch_drive', params, { signal: this.#closed.signal, onEvent });
   }
 
   /** Waits for something that depends on the daemon. @throws MtError TIMEOUT if the daemon is frozen. */

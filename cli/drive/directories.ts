@@ -41,6 +41,8 @@ export interface Directory {
 
 export interface DirectoryContext {
   readonly link: DaemonLink;
+  /** The drive takes no saves. */
+  readonly isReadOnly: boolean;
   /** Called when nothing that was cached through this feed may be shown any more. */
   readonly onFeedEnd: (feed: Feed) => void;
 }
@@ -132,8 +134,10 @@ export class GroupDirectory extends ListedDirectory implements Directory {
   }
 
   /** Returns a group's root, with a feed of its own. @param revision null is the newest. */
-  static root({ link, onFeedEnd }: DirectoryContext, groupId: string, revision: number | null): GroupDirectory {
-    const feed: Feed = new Feed(link, groupId, {
+  static root(context: DirectoryContext, groupId: string, revision: number | null): GroupDirectory {
+    const { link, isReadOnly, onFeedEnd } = context;
+    const params = { group_id: groupId, is_read_only: isReadOnly };
+    const feed: Feed = new Feed(link, params, {
       onChange: (paths) => {
         if (revision !== null) return;
         if (paths === null) root.dropAll();
@@ -244,7 +248,7 @@ export class AllGroups extends ListedDirectory implements Directory {
   constructor(context: DirectoryContext) {
     super();
     this.#context = context;
-    this.feed = new Feed(context.link, null, { onChange: () => this.drop(), onEnd: () => this.drop() });
+    this.feed = new Feed(context.link, { group_id: null }, { onChange: () => this.drop(), onEnd: () => this.drop() });
   }
 
   enter({ name }: Entry): Directory {

@@ -4,6 +4,7 @@
 // Invariant: whatever the drive or the kernel has cached was requested after `start` had resolved. So every later
 // change is reported to the listener, or else the feed ends.
 import type { DriveEvent } from '../../codec/control/drive-api.ts';
+import type { ControlParams } from '../client/control-client.ts';
 import type { DaemonLink } from './daemon-link.ts';
 
 export interface FeedListener {
@@ -18,15 +19,15 @@ export class Feed {
   /** Rises at each end. */
   epoch = 0;
   readonly #link: DaemonLink;
-  readonly #groupId: string | null;
+  readonly #params: ControlParams<'watch_drive'>;
   readonly #listener: FeedListener;
   /** Resolves at the first event, or if the call ends before it. Null while no call runs. */
   #starting: Promise<void> | null = null;
   #isRunning = false;
 
-  constructor(link: DaemonLink, groupId: string | null, listener: FeedListener) {
+  constructor(link: DaemonLink, params: ControlParams<'watch_drive'>, listener: FeedListener) {
     this.#link = link;
-    this.#groupId = groupId;
+    this.#params = params;
     this.#listener = listener;
   }
 
@@ -50,7 +51,7 @@ export class Feed {
       this.epoch++;
       this.#listener.onEnd();
     };
-    this.#link.watch(this.#groupId, onEvent).finally(onEnd).then(started.resolve, started.reject);
+    this.#link.watch(this.#params, onEvent).finally(onEnd).then(started.resolve, started.reject);
     return started.promise;
   }
 }

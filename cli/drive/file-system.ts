@@ -69,11 +69,11 @@ export class FileSystem {
 
   constructor(options: FileSystemOptions) {
     const { link, view, owner, folders } = options;
-    const context = { link, onFeedEnd: (feed: Feed) => this.#onFeedEnd(feed) };
+    const context = { link, isReadOnly: folders === null, onFeedEnd: (feed: Feed) => this.#onFeedEnd(feed) };
     this.#options = options;
     this.#nodes = new Nodes(owner);
     this.#folders = folders;
-    this.#savesIfAny = folders && new Saves(folders, this.#nodes, owner);
+    this.#savesIfAny = folders && new Saves(folders, this.#nodes, owner, (place) => this.#isOpenInSnapshot(place));
     this.#root =
       view.kind === 'all' ? new AllGroups(context) : GroupDirectory.root(context, view.groupId, view.revision);
   }
@@ -317,6 +317,15 @@ export class FileSystem {
       throw new MtError('NO_SUCH_FILE', `The history no longer has this version of "${path}"`);
     }
     return new OpenFile(directory, entry, isIndexer(program) ? null : this.#prefetcher);
+  }
+
+  /** Reports whether a program has the file of this place open in one of the group's snapshots. */
+  #isOpenInSnapshot({ groupId, path }: Place): boolean {
+    return this.#files.values().some(({ node, source }) => {
+      if (typeof source === 'number') return false;
+      const { scope, path: directory } = source.directory;
+      return scope.revision !== null && scope.groupId === groupId && join(directory, node.name) === path;
+    });
   }
 
   #stat(node: Node): Seen {

@@ -119,8 +119,9 @@ export class HiddenFolders {
   }
 
   /** Has the daemon make or allow a change. @returns as `content` of `change_in_drive`. @throws CallError, MtError */
-  async change(groupId: string, change: DriveChange): Promise<string | null> {
-    const request = () => this.#link.call('change_in_drive', { group_id: groupId, change });
+  async change(groupId: string, change: DriveChange, { isReadElsewhere = false } = {}): Promise<string | null> {
+    const params = { group_id: groupId, change, is_read_elsewhere: isReadElsewhere };
+    const request = () => this.#link.call('change_in_drive', params);
     const { content, refusal } = await this.#call(groupId, request, { keepsRoot: true });
     if (!refusal) return content;
     throw refusal.reason

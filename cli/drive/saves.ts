@@ -10,7 +10,7 @@ import { type HiddenFolders, isPrivateName, type Place, placeOf } from './hidden
 import { type FileHandle, identityOf, isAttached, type Node, type Nodes, type Owner } from './nodes.ts';
 import type { NewAttributes } from './protocol.ts';
 
-const { O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR, O_SYNC, O_TRUNC } = fs.constants;
+const { O_APPEND, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_RDWR, O_SYNC, O_TRUNC, O_WRONLY } = fs.constants;
 const O_ACCMODE = 3;
 const PERMISSION_BITS = 0o777;
 const RENAME_NOREPLACE = 1;
@@ -30,11 +30,13 @@ export class Saves {
   readonly #folders: HiddenFolders;
   readonly #nodes: Nodes;
   readonly #owner: Owner;
+  readonly #isOpenInSnapshot: (place: Place) => boolean;
 
-  constructor(folders: HiddenFolders, nodes: Nodes, owner: Owner) {
+  constructor(folders: HiddenFolders, nodes: Nodes, owner: Owner, isOpenInSnapshot: (place: Place) => boolean) {
     this.#folders = folders;
     this.#nodes = nodes;
     this.#owner = owner;
+    this.#isOpenInSnapshot = isOpenInSnapshot;
   }
 
   /** Opens a file for writing. An absent one is fetched first, unless it is emptied. @returns the descriptor. */
@@ -138,8 +140,9 @@ export class Saves {
   }
 
   async remove({ parent, name }: Named, isDirectory: boolean): Promise<void> {
-    const { groupId, path } = requirePlace(parent, name);
-    await this.#folders.change(groupId, { op: 'remove', path, is_directory: isDirectory });
+    const place = requirePlace(parent, name);
+    const change = { op: 'remove', path: place.path, is_directory: isDirectory } as const;
+    await this.#folders.change(place.groupId, change, { isReadElsewhere: this.#isOpenInSnapshot(place) });
     this.#nodes.onRemoved(parent, name);
     this.changeCount++;
   }
@@ -197,7 +200,10 @@ export class Saves {
    */
   async #makePresent(node: Node, op: 'write' | 'truncate', flags: number): Promise<number | null> {
     const place = requirePlace(node);
-    const content = await this.#folders.change(place.groupId, { op, path: place.path });
+    const { groupId, path } = place;
+    const isOverwrite = (flags & (O_ACCMODE | O_APPEND)) === O_WRONLY;
+    const change = op === 'write' ? { op, path, is_overwrite: isOverwrite } : { op, path };
+    const content = await this.#folders.change(groupId, change, { isReadElsewhere: this.#isOpenInSnapshot(place) });
     const { entry } = node;
     if (entry?.kind !== 'file') return null;
     // The program may have read this version, so no other one may take its inode unless it is emptied.

@@ -55,8 +55,12 @@ export const driveApi = {
    * Streams a group's changes. The first event comes at once. The call ends when its caller must drop all that it has
    * cached of the group: after a purge, a removal, a logout or a gap in the trackers' events.
    * Without a group there is only the first event, and the call ends when the user's groups may have changed.
+   * `is_read_only`: the caller takes no saves. While its call runs, every save in the group is `is_read_elsewhere`.
    */
-  watch_drive: { ...read({ group_id: v.nullable(idSchema) }, v.strictObject({})), event: driveEventSchema },
+  watch_drive: {
+    ...read({ group_id: v.nullable(idSchema), is_read_only: v.optional(v.boolean()) }, v.strictObject({})),
+    event: driveEventSchema,
+  },
   /** Returns one page of a directory, without the entries that no folder would create. */
   list_drive: read(
     { ...groupFields, path: pathTextSchema, revision: countSchema, cursor: v.nullable(listCursorSchema) },
@@ -118,8 +122,9 @@ const diskPathSchema = v.pipe(
 );
 
 const driveChangeSchema = v.variant('op', [
-  // `write` is any change of a file but emptying it.
-  v.strictObject({ op: v.picklist(['create', 'write', 'truncate']), path: diskPathSchema }),
+  v.strictObject({ op: v.picklist(['create', 'truncate']), path: diskPathSchema }),
+  // Any change of a file but emptying it. `is_overwrite`: the program neither reads the file nor appends to it.
+  v.strictObject({ op: v.literal('write'), path: diskPathSchema, is_overwrite: v.optional(v.boolean()) }),
   v.strictObject({ op: v.literal('remove'), path: diskPathSchema, is_directory: v.boolean() }),
   v.strictObject({ op: v.literal('rename'), path: diskPathSchema, to: diskPathSchema, may_replace: v.boolean() }),
 ]);
@@ -158,10 +163,11 @@ export const driveSavesApi = {
   ),
   /**
    * Deletes or renames an entry. Any other change is only allowed and prepared, and the drive then makes it.
+   * `is_read_elsewhere`: a program may be copying the file's published version onto it, so that version must be kept.
    * `content`: after `write`, the hash of the file on the disk, if it is known.
    */
   change_in_drive: change(
-    { ...groupFields, change: driveChangeSchema },
+    { ...groupFields, change: driveChangeSchema, is_read_elsewhere: v.optional(v.boolean()) },
     v.strictObject({
       ...rootField,
       content: v.nullable(v.string()),

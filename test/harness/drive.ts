@@ -101,7 +101,7 @@ export class DirectDrive {
 
   async append(path: string, content: string): Promise<void> {
     const { id } = await this.stat(path);
-    const { handle } = await this.files.open(id, ++this.#lastThread, constants.O_WRONLY);
+    const { handle } = await this.files.open(id, ++this.#lastThread, constants.O_WRONLY | constants.O_APPEND);
     this.#writeAndClose(handle, this.files.attributes(id).size, content);
   }
 

@@ -19,8 +19,9 @@ type SmallFile = Wanted & { readonly index: number };
 export function driveHandlers(context: DriveContext): ControlHandlers<keyof typeof driveApi> {
   const { client, reads, dataPlane } = context;
   return {
-    watch_drive: async ({ group_id, timeout_ms: timeoutMs = COMMAND_MS_DEFAULT }, { signal, emit }) => {
-      await reads.untilOutdated(group_id, signal, (current) => {
+    watch_drive: async (params, { signal, emit }) => {
+      const { group_id, is_read_only: isReadOnly = false, timeout_ms: timeoutMs = COMMAND_MS_DEFAULT } = params;
+      await reads.untilOutdated({ groupId: group_id, isReadOnly }, signal, (current) => {
         if (group_id !== null) return followChanges(client, group_id, { signal: current, timeoutMs }, emit);
         emit({ revision: 0, paths: null });
         return new Promise(() => {});

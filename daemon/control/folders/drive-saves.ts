@@ -29,7 +29,7 @@ const NO_FOLDER = { root: null, is_writable: false, is_in_item: false, may_creat
 type Refusal = NonNullable<ControlResult<'change_in_drive'>['refusal']>;
 
 export function driveSavesHandlers(context: ControlContext): ControlHandlers<keyof typeof driveSavesApi> {
-  const { client, folders, modes } = context;
+  const { client, folders, modes, reads } = context;
 
   /** Returns the group's hidden folder, unless it is missing or its files are being moved. */
   const hiddenFolderOf = async (groupId: string): Promise<Folder | null> => {
@@ -100,7 +100,7 @@ export function driveSavesHandlers(context: ControlContext): ControlHandlers<key
       return entry ? { ...about, entries: [entry] } : { ...about, may_create: drive.mayCreate(path) };
     },
 
-    change_in_drive: async ({ group_id, change, ...rest }, { signal }) => {
+    change_in_drive: async ({ group_id, change, is_read_elsewhere, ...rest }, { signal }) => {
       const folder = await hiddenFolderOf(group_id);
       if (!folder) return { root: null, content: null, refusal: refusalOf(whyReadOnly(group_id)) };
 
@@ -109,8 +109,9 @@ export function driveSavesHandlers(context: ControlContext): ControlHandlers<key
       await untilStarted(folder, () => drive.isReady, signal);
       const moveInGroup = (path: string, to: string) =>
         client.command('edit_entries', { group_id, edits: [{ path, to, replace: false }] }, callOptions(rest));
+      const isReadElsewhere = is_read_elsewhere === true || reads.hasReadOnlyDrive(group_id);
       try {
-        await drive.change(change, { signal, moveInGroup });
+        await drive.change(change, { signal, moveInGroup, isReadElsewhere });
         return { root, content: change.op === 'write' ? drive.contentAt(change.path) : null, refusal: null };
       } catch (error) {
         return { root, content: null, refusal: refusalOf(error) };

@@ -22,12 +22,20 @@ export interface DaemonReaderDeps {
   readonly log: Logger;
 }
 
+/** What a drive follows. */
+export interface DriveWatch {
+  /** Null for the list of the user's groups. */
+  readonly groupId: string | null;
+  /** The drive takes no saves. */
+  readonly isReadOnly: boolean;
+}
+
 export class DaemonReader {
   readonly reader: Reader;
   readonly #thumbnails: Thumbnails;
   readonly #deps: DaemonReaderDeps;
-  /** The running calls of `untilOutdated`, each with its group. */
-  readonly #watches = new Map<AbortController, string | null>();
+  /** The running calls of `untilOutdated`. */
+  readonly #watches = new Map<AbortController, DriveWatch>();
 
   constructor(deps: DaemonReaderDeps) {
     const { directory, settings, log } = deps;
@@ -49,18 +57,20 @@ export class DaemonReader {
     return await this.reader.readBytes(this.#deps.access, ref, range, { ...wait, reusesCheck: true });
   }
 
-  /**
-   * Runs `work` until what a client has cached of a group may no longer be shown.
-   * @param groupId null for the list of the user's groups.
-   */
+  /** Reports whether a drive that takes no saves has entered the group, and may read its files at any moment. */
+  hasReadOnlyDrive(groupId: string): boolean {
+    return this.#watches.values().some((watch) => watch.isReadOnly && watch.groupId === groupId);
+  }
+
+  /** Runs `work` until what a client has cached of a group may no longer be shown. */
   async untilOutdated(
-    groupId: string | null,
+    watch: DriveWatch,
     signal: AbortSignal,
     work: (current: AbortSignal) => Promise<void>,
   ): Promise<void> {
     const outdated = new AbortController();
     const current = AbortSignal.any([signal, outdated.signal]);
-    this.#watches.set(outdated, groupId);
+    this.#watches.set(outdated, watch);
     try {
       await unlessAborted(work(current), current);
     } catch (error) {
@@ -131,6 +141,6 @@ export class DaemonReader {
 
   #outdate(matches: (groupId: string | null) => boolean): void {
     this.reader.expireChecks();
-    for (const [watch, groupId] of this.#watches) if (matches(groupId)) watch.abort();
+    for (const [outdated, { groupId }] of this.#watches) if (matches(groupId)) outdated.abort();
   }
 }

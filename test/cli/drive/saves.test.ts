@@ -28,6 +28,7 @@ let ann: LocalMember;
 let bob: LocalMember;
 let drive: DirectDrive;
 let group_id: string;
+let cleanUp: DisposableStack;
 
 test.before(async () => {
   // Each deletion would otherwise be debounced for seconds.
@@ -39,9 +40,10 @@ test.before(async () => {
 test.before.each(async () => {
   await team.nextGroup({ team: true });
   group_id = team.groupId;
-  drive = DirectDrive.saving(bob.daemon.socket);
+  cleanUp = new DisposableStack();
+  drive = cleanUp.adopt(DirectDrive.saving(bob.daemon.socket), (saving) => saving.close());
 });
-test.after.each(() => drive.close());
+test.after.each(() => cleanUp.dispose());
 test.after(() => team.close());
 
 const at = (path: string): string => `${group_id}/${path}`;
@@ -78,6 +80,78 @@ check('only one drive takes the saves, so that no file has two writable paths', 
     if (home === undefined) delete process.env.XDG_STATE_HOME;
     else process.env.XDG_STATE_HOME = home;
   }
+});
+
+/** Lets Bob save files of which his computer has the only copy. */
+async function saveOnlyCopies(content: Record<string, string>): Promise<void> {
+  await bob.call('sync_in_drive', { group_id, path: bob.path() });
+  for (const [path, text] of Object.entries(content)) await drive.write(at(path), text);
+  await bob.call('wait_for_folder', { group_id });
+}
+
+/** Returns the contents of Bob's version archive. */
+function archivedTexts(): string[] {
+  const directory = bob.path(`.mt-kept/${group_id}`);
+  const names = fs.readdirSync(directory).filter((name) => /^[0-9a-f]{64}-/.test(name));
+  return names.map((name) => fs.readFileSync(join(directory, name), 'utf8')).sort();
+}
+
+function openSecondDrive(): DirectDrive {
+  return cleanUp.adopt(new DirectDrive(bob.daemon.socket), (second) => second.close());
+}
+
+check('an only copy survives cp, mv and a write in place from a read-only drive onto itself', async () => {
+  await saveOnlyCopies({ copied: 'one', moved: 'two', written: 'three' });
+  const second = openSecondDrive();
+  const handles = await Promise.all(['copied', 'moved', 'written'].map((path) => second.open(at(path))));
+
+  await drive.write(at('copied'), '');
+  await drive.remove(at('moved'));
+  await drive.append(at('written'), '!');
+  safety.equal(archivedTexts(), ['one', 'three', 'two']);
+  const contents = await Promise.all(handles.map((handle) => second.readHandle(handle)));
+  safety.equal(contents.map(String), ['one', 'two', 'three']);
+});
+
+check('an unpublished edit is published before a copy from a read-only drive replaces it', async () => {
+  await saveOnlyCopies({ plan: 'one' });
+  await openSecondDrive().stat(at('plan'));
+  await setPaused(true);
+  await drive.append(at('plan'), ' two');
+  await drive.append(at('plan'), ' three');
+  await drive.write(at('new'), 'draft');
+  const failures = {
+    cp: await failureOf(drive.write(at('plan'), 'one')),
+    mv: await failureOf(drive.remove(at('plan'))),
+    rsync: await failureOf(drive.open(at('plan'), fs.constants.O_WRONLY)),
+    shell: await failureOf(drive.write(at('new'), '')),
+  };
+  safety.equal(failures, { cp: 'EBUSY', mv: 'EBUSY', rsync: 'EBUSY', shell: 'EBUSY' });
+
+  await setPaused(false);
+  await drive.write(at('plan'), 'one');
+  safety.equal(archivedTexts(), ['one', 'one two three']);
+});
+
+check('an only copy survives cp from a snapshot onto itself', async () => {
+  await saveOnlyCopies({ plan: 'one' });
+  // Ann lacks the file, so her snapshot makes no copy of it.
+  await ann.call('snapshot', { group_id, name: 'monday', yes: true });
+  const handle = await drive.open(at('.mt-snapshots/monday/plan'));
+  await drive.write(at('plan'), '');
+  safety.equal(archivedTexts(), ['one']);
+  safety.is(String(await drive.readHandle(handle)), 'one');
+});
+
+check('a file whose copy does not fit is not overwritten while a read-only drive shows it', async () => {
+  await saveOnlyCopies({ plan: 'one', notes: 'two' });
+  const space = mock.method(RealDisk.prototype, 'space', () => ({ freeBytes: 0, capacityBytes: 2 ** 30 }));
+  cleanUp.defer(() => space.mock.restore());
+  // Without a second drive, a save needs no copy.
+  await drive.write(at('notes'), 'three');
+  await openSecondDrive().stat(at('plan'));
+  safety.is(await failureOf(drive.write(at('plan'), '')), 'ENOSPC');
+  assert.match(drive.refusals[0]!, /another mount/);
 });
 
 check('a group with a visible folder takes no saves', async () => {
@@ -258,7 +332,10 @@ check('the guard holds the removal of a large absent directory, and undoing it f
   const files = manyFiles('raw', 120);
   await start(files);
   const before = await fetchedBytes();
+  // On a busy computer, the first deletions would outlast this test's short debounce, and be published alone.
+  await setPaused(true);
   await drive.removeAll(at('raw'));
+  await setPaused(false);
   await until('the guard holds', async () => (await bob.call('show_folder', { group_id })).held);
   await bob.call('guard', { group_id, action: 'undo' });
   safety.equal(await settled(), { ...files });

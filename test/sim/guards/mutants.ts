@@ -760,6 +760,27 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: ['cli/drive/saves', 'only one drive'],
   },
   {
+    name: 'a save destroys the version that a read-only drive is copying',
+    file: 'daemon/control/folders/drive-saves.ts',
+    find: ' || reads.hasReadOnlyDrive(group_id)',
+    replace: '',
+    test: ['cli/drive/saves', 'from a read-only drive onto itself'],
+  },
+  {
+    name: 'a save destroys the version that is being copied from a snapshot',
+    file: 'daemon/control/folders/drive-saves.ts',
+    find: 'is_read_elsewhere === true || ',
+    replace: '',
+    test: ['cli/drive/saves', 'from a snapshot onto itself'],
+  },
+  {
+    name: 'a copy from a read-only drive destroys an unpublished edit',
+    file: 'daemon/folder/engine/commands/drive.ts',
+    find: 'isReplacement && isAtRisk() &&',
+    replace: 'false &&',
+    test: ['cli/drive/saves', 'an unpublished edit is published before'],
+  },
+  {
     name: "the drive publishes a disk cleaner's deletion",
     file: 'daemon/folder/core/reconcile.ts',
     find: 'if (isDeleted && row.marks.removed) {',

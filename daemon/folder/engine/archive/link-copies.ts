@@ -1,6 +1,7 @@
 // Copies of the files that a fixed link shows or a snapshot has. A user edits a file in place, so without a copy that
 // version would be gone with the first edit. A copy is an ordinary archived version, and this file only remembers for
 // which links or snapshots it was made: once those have ended and the folder's file still equals it, it is redundant.
+// The drive makes such copies too, before it changes a file that another mount may be reading.
 
 import { isMtError } from '../../../../codec/errors.ts';
 import { join } from '../../../../codec/group-path.ts';
@@ -31,7 +32,8 @@ export interface LinkCopyDeps {
 /** Copies the files of one link or snapshot, a batch at a time. */
 export class LinkCopier {
   readonly #deps: LinkCopyDeps;
-  readonly #linkId: string;
+  /** Null for copies that stay like any earlier version. */
+  readonly #linkId: string | null;
   readonly #serialized: <T>(work: () => Promise<T>) => Promise<T>;
   #leftBytes: number;
   /** The bytes left under the archive's limit; null until the first batch. */
@@ -40,7 +42,7 @@ export class LinkCopier {
   /** @param serialized runs work between two rounds of the engine, and makes it durable. */
   constructor(
     deps: LinkCopyDeps,
-    link: { id: string; bytesMax: number },
+    link: { id: string | null; bytesMax: number },
     serialized: <T>(work: () => Promise<T>) => Promise<T>,
   ) {
     this.#deps = deps;
@@ -83,12 +85,15 @@ export class LinkCopier {
       archive.adoptHashed(diskPath, source.path!, source.local.content),
     );
 
+    const kept = new Set([...found, ...staged.map(({ source }) => source)].map(({ local }) => local.content));
+    if (this.#linkId === null) return kept;
+
     // A twin that was not made for a link is an ordinary version, which must not go when the link ends.
     const records = recordsOf(workspace);
     const copies = new Set([...records.all.values()].flat());
     const names = [...made, ...found.flatMap(({ name }) => (copies.has(name) ? name : []))];
     if (names.length > 0) records.set(this.#linkId, [...(records.all.get(this.#linkId) ?? []), ...names]);
-    return new Set([...found, ...staged.map(({ source }) => source)].map(({ local }) => local.content));
+    return kept;
   }
 
   /**

@@ -11,10 +11,11 @@ import { isInsideSymlink, join, leafName, parentOf, pathProblem } from '../../..
 import { printable } from '../../../../codec/ids.ts';
 import { formatSize } from '../../../../codec/text/size-text.ts';
 import { ancestorsOf, directoriesAbove } from '../../core/ancestors.ts';
-import { absentBase, isDeletedInDrive, needsPerson, type Remote, type Row } from '../../core/entries.ts';
+import { absentBase, isDeletedInDrive, isIntact, needsPerson, type Remote, type Row } from '../../core/entries.ts';
 import { documentsOf, isLockFile } from '../../core/office-names.ts';
 import { directoryEntry, hasStamp, type Stat } from '../../ports/disk.ts';
 import { fixedRuleOf, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { LinkCopier } from '../archive/link-copies.ts';
 import type { Deps } from '../round/deps.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { forbidden } from './edits.ts';
@@ -42,6 +43,8 @@ export class DriveRefusal extends Error {
 
 export interface DrivePorts {
   readonly signal: AbortSignal;
+  /** A program may be copying the file's published version onto it, from a read-only drive or a snapshot. */
+  readonly isReadElsewhere?: boolean;
   /** Renames an entry at the trackers. It replaces nothing. @throws MtError */
   moveInGroup(path: string, to: string): Promise<unknown>;
 }
@@ -119,6 +122,7 @@ export class Drive {
     const { path } = change;
     try {
       this.#requireRight(path, change.op === 'remove' || change.op === 'rename' ? 'remove' : 'edit');
+      if (ports.isReadElsewhere) await this.#keepVersion(change, ports);
       if (change.op === 'create') await this.#create(path, ports);
       else if (change.op === 'remove') this.#remove(path, change.is_directory);
       else if (change.op === 'rename') await this.#rename(path, change, ports);
@@ -127,6 +131,43 @@ export class Drive {
     } finally {
       this.#tasks.wakeAt(driveRecords.dueMs);
     }
+  }
+
+  /**
+   * Copies a file's version to the version archive before a change destroys it. A read-only drive reads that version
+   * from this very file, so `cp` and `mv` from there would otherwise leave an empty file, and no copy of its content.
+   */
+  async #keepVersion(change: DriveChange, ports: DrivePorts): Promise<void> {
+    const { workspace } = this.#deps;
+    const { policy, groupId } = workspace;
+    const { op, path } = change;
+    const isAtRisk = (): boolean => {
+      const stat = this.#stat(path);
+      // Only the shell's `>` goes on if the other mount lacks the file.
+      return stat?.kind === 'file' && stat.size > 0 && (op === 'truncate' || this.find(path)?.kind === 'file');
+    };
+    // Whatever a rename puts in the file's place has been read already.
+    if (op === 'create' || op === 'rename' || !isAtRisk() || policy.ignoredBy(path.normalize(), false) !== null) return;
+
+    const refusal = (errno: DriveErrno, code: 'DISK_FULL' | 'OVERLOADED', why: string): DriveRefusal => {
+      const message = `${printable(path)} was not changed, because it may be read through another mount, and ${why}`;
+      const advice = `Unmount the other mounts of ${groupId}, close the files of its snapshots, and try again.`;
+      return new DriveRefusal(errno, new MtError(code, message, advice));
+    };
+
+    // The other mount shows the version before an unpublished edit, so that edit is published before it is replaced.
+    const isReplacement = change.op !== 'write' || change.is_overwrite === true;
+    const isPublished = (): boolean => isIntact(this.#row(path)) && this.contentAt(path) !== null;
+    const isUnpublished = (): boolean => isReplacement && isAtRisk() && !isPublished();
+    await this.#until(() => !isUnpublished() || workspace.record.isPaused, ports);
+    if (isUnpublished()) throw refusal('EBUSY', 'OVERLOADED', 'its last change is not published yet');
+    if (!isPublished()) return;
+
+    const { content } = this.#row(path).local!;
+    const link = { id: null, bytesMax: Number.POSITIVE_INFINITY };
+    const kept = await new LinkCopier(this.#deps, link, (work) => this.#tasks.change(work)).keep([content]);
+    if (!kept.has(content) && isPublished())
+      throw refusal('ENOSPC', 'DISK_FULL', 'the version archive has no room for a copy of it');
   }
 
   async #create(path: string, ports: DrivePorts): Promise<void> {
