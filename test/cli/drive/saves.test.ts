@@ -328,6 +328,24 @@ check('a new file costs one call to the daemon', async () => {
   assert.equal(drive.calls, ['find_in_drive']);
 });
 
+check('reading a group without a hidden folder costs one more call a second, and keeps the pages', async () => {
+  const files = manyFiles('raw', 30);
+  for (const [path, text] of Object.entries(files)) ann.write(path, text!);
+  await ann.call('sync', { group_id, path: ann.path(), yes: true });
+  await ann.call('wait_for_folder', { group_id });
+
+  const beganMs = performance.now();
+  for (const path of await drive.walk(group_id)) await text(path);
+  const seconds = Math.ceil((performance.now() - beganMs) / 1_000);
+  const countOf = (method: string): number => drive.calls.filter((called) => called === method).length;
+  assert.ok(countOf('find_in_drive') <= seconds, `${countOf('find_in_drive')} calls in ${seconds} s`);
+  assert.is(countOf('list_drive'), 2);
+
+  const { id, validS } = await drive.stat(at('raw/0'));
+  const { keepsCache } = await drive.files.open(id, 1);
+  assert.equal({ keepsCache, validS }, { keepsCache: true, validS: 2 ** 31 });
+});
+
 check('the guard holds the removal of a large absent directory, and undoing it fetches nothing', async () => {
   const files = manyFiles('raw', 120);
   await start(files);
