@@ -34,9 +34,9 @@ const STEPS = {
   '`ls -lR` of 5,000 files': 'ls -lR small | wc -l',
   [`${values.small} small files`]: `ls -d small/d0[01]/* | head -${values.small} | xargs cat | wc -c`,
   '`tar` of 300 files in 60 directories': 'tar cf - tree | wc -c',
-  '300 such files, shuffled': 'find tree2 -type f | shuf --random-source=../files/medium | xargs cat | wc -c',
+  '300 such files, shuffled': 'find tree2 -type f | shuf --random-source="$1/medium" | xargs cat | wc -c',
   '`tar` of 40 photos of 2 MB': 'tar cf - photos | wc -c',
-  '40 such photos, shuffled': 'ls -d photos2/* | shuf --random-source=../files/medium | xargs cat | wc -c',
+  '40 such photos, shuffled': 'ls -d photos2/* | shuf --random-source="$1/medium" | xargs cat | wc -c',
   '256 MiB in order': 'dd if=large of=/dev/null bs=128K',
   'the same again': 'dd if=large of=/dev/null bs=128K',
   '50 random reads of 4 KiB': `python3 -S -c '${RANDOM_READS}'`,
@@ -73,11 +73,12 @@ function cpuOf(pids: readonly number[]): number {
 }
 
 async function measure(name: string, pids: readonly number[], serverPid: number): Promise<void> {
+  const top = name === 'drive' ? join(point, 'lab') : point;
   const sent = () => Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${serverPid}/io`, 'utf8'))![1]) / MIB;
   for (const [step, script] of Object.entries(STEPS)) {
     if (!new RegExp(values.steps).test(step)) continue;
     const before = { cpu: cpuOf(pids), sent: sent(), ms: performance.now() };
-    await run('sh', ['-c', `cd "$0" && ${script}`, point], { timeout: 300_000, killSignal: 'SIGKILL' });
+    await run('sh', ['-c', `cd "$0" && ${script}`, top, files], { timeout: 300_000, killSignal: 'SIGKILL' });
     const seconds = (performance.now() - before.ms) / 1_000;
     await sleep(name === 'drive' ? 2_200 : 200); // until the read-ahead has ended
     const figures = [`${seconds.toFixed(2)} s`, `${(cpuOf(pids) - before.cpu).toFixed(2)} CPU s`];
@@ -123,7 +124,7 @@ async function ours(ann: Daemon): Promise<void> {
   const reader = await person('reader', HOSTS.reader);
   await reader.ok('join_group', 'lab');
   await ann.ok('accept_request', 'lab', reader.name);
-  await withDrive(startMount(world, reader, ['lab', point]), async ({ mt }) => {
+  await withDrive(startMount(world, reader, ['--all', point]), async ({ mt }) => {
     const pids = [world.trackers.get(1)!.pid, ann.program.pid, reader.program.pid, mt.child.pid!];
     await measure('drive', pids, ann.program.pid);
     console.log(`| drive | peak memory of \`mt mount\` | ${peakMiB(mt.child.pid!)} MiB |`);
