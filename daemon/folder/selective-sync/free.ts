@@ -86,9 +86,11 @@ export class FreeOperation {
       const { local, remote } = view.rows.get(path);
       if (local) continue;
       const disposition = view.archiveDispositionOf(path, content);
-      if (disposition !== null) kept.push(keptRow(path, disposition === 'evicted' ? REASONS.evicted : REASONS.earlier));
+      // While the content is current, any other archived file with it is an earlier version, and not the freed file.
+      const stays = disposition === 'evicted' || (disposition !== null && remote?.content !== content);
+      if (stays) kept.push(keptRow(path, disposition === 'evicted' ? REASONS.evicted : REASONS.earlier));
       // Without a remote entry, somebody has moved or deleted it.
-      if (disposition !== null || !remote) continue;
+      if (stays || !remote) continue;
       gone.push(remote);
       freed += size;
     }

@@ -109,6 +109,18 @@ test.after.each(() => {
   writeBackPath = null;
 });
 
+test('a freed file counts as freed although an earlier version with its content stays in the version archive', async () => {
+  await nextGroup('reverted', { isStored: false });
+  mkdirSync(pathOf(bob), { recursive: true });
+  await bob.call('sync', { group_id, path: pathOf(bob) });
+  for (const text of ['first', 'second', 'first']) {
+    await ann.call('upload_file', { group_id, path: ann.write(`${group_id}/plan`, text), replace: true });
+    await wait(bob);
+  }
+  const { files, kept } = await bob.call('free', { group_id, paths: ['plan'] });
+  assert.equal({ files, kept, left: filesIn(pathOf(bob)) }, { files: 1, kept: [], left: [] });
+});
+
 test('a folder that begins to receive has none of the limits of the ended one in its directory', async () => {
   await nextGroup('ended', { isStored: false });
   await publish({ a: 70_000, b: 70_000, c: 70_000 });
