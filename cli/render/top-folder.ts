@@ -41,6 +41,8 @@ export function topFolderText(top: TopFolderStatus, comparisons?: ReadonlyMap<st
     ]),
     ...renamed.map((rename) => `${rename.from} was renamed to ${rename.path}, and keeps syncing.`),
   ];
+  if (folders.length + waiting.length === 0)
+    lines.push('A group that has or had a folder on this computer does not appear. Add such a group with mt sync.');
   if (left_behind)
     lines.push(leftBehindText(left_behind), `  To move them here: mt top_folder ${quoteForShell(path)} --move`);
   if (loose.length > 0) lines.push(looseFilesText(loose));
