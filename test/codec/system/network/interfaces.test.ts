@@ -196,7 +196,9 @@ testOrSkip(test, 'a daemon lists the interfaces only after a change, and finds t
       let onReport;
       followAddressChanges(() => onReport());
       const after = (command) => (child_process.execSync(command), ownHosts());
-      const seen = ['true', 'true', 'ip addr add 10.1.0.5/32 dev lo', 'true', 'ip addr add fd00::5 dev lo nodad', 'ip link set lo down'];
+      // Linux reports a new IPv6 address from a work queue, which then adds its local route.
+      const addIpv6 = 'ip addr add fd00::5 dev lo nodad; until ip -6 route show table local | grep -q fd00::5; do :; done';
+      const seen = ['true', 'true', 'ip addr add 10.1.0.5/32 dev lo', 'true', addIpv6, 'ip link set lo down'];
       console.log(JSON.stringify(seen.map((command) => [after(command), count])));
       // Each further change must wake the process.
       const alive = setInterval(() => {}, 60_000);
