@@ -48,9 +48,10 @@ function logArchiveText({ place, archived_at, behind_since, has_base, problem }:
 export function bucketFacts(bucket: BucketStatus | null | undefined): (readonly [string, string])[] {
   if (!bucket) return [];
   const { contents, pending, only_here, checked_at, full_check_days } = bucket;
+  const stored = plural(contents, 'file or version', 'files and versions');
   const checked = checked_at === null ? 'not checked yet' : `checked ${formatTime(checked_at)}`;
   return [
-    ['bucket', `${contents} files and versions, ${pending} waiting; the only copy of ${plural(only_here, 'file')}`],
+    ['bucket', `${stored}, ${pending} waiting; the only copy of ${plural(only_here, 'file')}`],
     ['', `${checked}; the weekly checks read all of it within ${plural(full_check_days, 'day')}`],
   ];
 }

@@ -239,5 +239,7 @@ function readText(path: string): string {
     if (error instanceof MtError) throw error;
     why = errnoOf(error) === 'ENOENT' ? 'does not exist' : `cannot be read (${errnoOf(error)})`;
   }
-  throw new MtError('INVALID_ARGUMENT', `${path} ${why}`, 'Name a text file with lines of the form NAME=value.');
+  const advice =
+    'Name the file itself. A recovery file and a file of keys are text, with lines of the form NAME=value.';
+  throw new MtError('INVALID_ARGUMENT', `${path} ${why}`, advice);
 }

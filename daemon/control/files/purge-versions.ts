@@ -85,6 +85,10 @@ function unprovenError(groupId: string, path: string): MtError {
   return new MtError(
     'NEEDS_ATTENTION',
     `Nothing was purged, because the current version of "${path}" is not safe yet. The server, a keeper or two computers must confirm that they have it`,
-    withCommand('Let another computer that is online fetch it, and wait for that: ', `mt wait ${groupId} --everyone`),
+    withCommand(
+      'Let another computer that is online fetch it, and wait for that: ',
+      `mt wait ${groupId} --everyone`,
+      '. A server that has just taken over a bucket confirms nothing for 21 minutes.',
+    ),
   );
 }
