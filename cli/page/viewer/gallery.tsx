@@ -73,9 +73,11 @@ class Slides {
     // A change elsewhere in the listing must not reset the zoom.
     const isKnown = nearIn(this.#files).every((neighbour, at) => neighbour?.key === near[at]?.key);
     if (!isKnown) this.#files = files;
+    const indexBefore = this.#index;
     this.#index = indexIn(this.#files);
     if (!isKnown) this.#start();
-    else if (this.#swipe!.potentialIndex !== this.#index) this.#swipe!.goTo(this.#index);
+    // Only another file moves the gallery. A render during a swipe's animation still has the file that is being left.
+    else if (this.#index !== indexBefore) this.#swipe!.goTo(this.#index);
     for (const [key, { ended }] of this.#loads) {
       if (near.some((neighbour) => neighbour?.key === key)) continue;
       ended.abort();
