@@ -1,7 +1,7 @@
 // Help and completion: every command stands alone, and the scripts that shells load are sound.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -76,8 +76,10 @@ testOrSkip(
     const lines = (await mt(['help', 'emergencies/a-laptop-is-lost'], options)).stdout.split('\r\n');
     const long = lines.filter((line) => line.length > options.columns);
     assert.ok(long.length > 0);
+    const page = readFileSync(new URL('../../../docs/operate/emergencies.md', import.meta.url), 'utf8');
+    const blocks = page.split('```').filter((_, index) => index % 2 === 1);
     assert.equal(
-      long.filter((line) => !line.startsWith('  mt ')),
+      long.filter((line) => !blocks.some((block) => block.includes(line.trim()))),
       [],
     );
   },
