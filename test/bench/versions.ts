@@ -222,7 +222,10 @@ interface ReadFile extends Pick<ReadCase, 'first' | 'length'> {
   readonly url: string | null;
 }
 
-function readCasesOf({ team: { bob } }: Site, drive: DirectDrive): ReadCase[] {
+function readCasesOf({ team: { bob }, daemon }: Site): ReadCase[] {
+  // The drive's core, with the timeout of `mt mount`, and without the kernel. Each read gets a new one, because a drive
+  // that has read three files fetches their neighbours too.
+  const openDrive = () => closing(new DirectDrive(daemon.socketPath, { kind: 'all' }, 10_000));
   const output = bob.path('read');
   const fromLink = async ({ url, first, length }: ReadFile): Promise<Uint8Array> => {
     const range = `${first}-${first + length - 1}`;
@@ -230,8 +233,13 @@ function readCasesOf({ team: { bob } }: Site, drive: DirectDrive): ReadCase[] {
     return readFileSync(output);
   };
   const rangeFromDrive = async ({ name, first, length }: ReadFile): Promise<Uint8Array> => {
+    using drive = openDrive();
     const handle = await drive.open(`lab/${name}`);
     return await drive.files.read(handle, { first, length }).finally(() => drive.files.release(handle));
+  };
+  const fromDrive = async ({ name }: ReadFile): Promise<Uint8Array> => {
+    using drive = openDrive();
+    return await drive.read(`lab/${name}`);
   };
   const download = async ({ name }: ReadFile): Promise<Uint8Array> => {
     const path = bob.path(`download ${dirname(name)}`);
@@ -242,7 +250,7 @@ function readCasesOf({ team: { bob } }: Site, drive: DirectDrive): ReadCase[] {
   const whole = { first: 0, length: READ_FILE_SIZE };
   return [
     { title: '64 KiB through the drive', ...range, read: rangeFromDrive },
-    { title: '8 MiB through the drive', ...whole, read: ({ name }) => drive.read(`lab/${name}`) },
+    { title: '8 MiB through the drive', ...whole, read: fromDrive },
     { title: '64 KiB through a link', ...range, isLinked: true, read: fromLink },
     { title: '8 MiB through a link', ...whole, isLinked: true, read: fromLink },
     { title: 'mt download_file of 8 MiB', ...whole, read: download },
@@ -253,15 +261,12 @@ function readCasesOf({ team: { bob } }: Site, drive: DirectDrive): ReadCase[] {
 async function measureReads(site: Site): Promise<void> {
   const { team, bucket, daemon } = site;
   const { bob, server } = team;
-  // The drive's core, with the timeout of `mt mount`, and without the kernel.
-  using drive = closing(new DirectDrive(daemon.socketPath, { kind: 'all' }, 10_000));
-  const cases = readCasesOf(site, drive).filter(({ title }) => title.includes(values.cases));
+  const cases = readCasesOf(site).filter(({ title }) => title.includes(values.cases));
   const formats = Object.keys(READ_FILES);
   const row = cases.flatMap((readCase) => formats.map((format) => ({ ...readCase, format })));
   // The first reads connect to the store, and do not count.
   const warmUps = row.filter(({ length, format }) => length > RANGE_SIZE && format === 'fine parts');
   const planned = [...warmUps, ...Array.from({ length: Number(values.rounds) }, () => row).flat()];
-  // The drive reads ahead in a directory, so each file has its own.
   const reads = planned.map((read, index) => ({ ...read, name: `${index}/file`, url: null as string | null }));
 
   const draw = new Draws(`${SEED} reads`);
