@@ -23,6 +23,7 @@ import { Prefetcher } from './prefetcher.ts';
 import { isIndexer, type Programs } from './programs.ts';
 import { type Attributes, type DirectoryRow, type Found, type NewAttributes, rowSizeOf } from './protocol.ts';
 import { isWriting, type Named, openFile, Saves } from './saves.ts';
+import { isCopier, requireNoSelfCopy } from './self-copy.ts';
 
 const { O_RDONLY, W_OK, X_OK } = fs.constants;
 
@@ -78,7 +79,7 @@ export class FileSystem {
       view.kind === 'all' ? new AllGroups(context) : GroupDirectory.root(context, view.groupId, view.revision);
   }
 
-  async lookup(parentId: number, name: string): Promise<Found> {
+  async lookup(parentId: number, name: string, threadId: number): Promise<Found> {
     const parent = this.#nodes.get(parentId);
     const place = this.#placeOf(parent, name);
     const seen = place && (await this.#findInFolder({ parent, name }, place));
@@ -87,6 +88,8 @@ export class FileSystem {
     const directory = this.#treeOf(parent);
     const entry = await directory.find(name);
     if (!entry) throw new CallError('ENOENT');
+    // `mv` deletes its destination after this call, and before it opens the file.
+    if (hasLocalCopy(entry)) await this.#requireNoSelfCopy({ parent, name }, entry, threadId);
     return this.#give(parent, name, entry, directory.isCurrent(entry));
   }
 
@@ -135,6 +138,9 @@ export class FileSystem {
 
     if (node.entry) {
       const program = this.#options.programs.nameOf(threadId);
+      const { parent, name, entry } = node;
+      if (entry.kind === 'file' && isCopier(program))
+        await this.#requireNoSelfCopy({ parent: parent!, name }, entry, threadId);
       const source = await this.#readerOf(node, program);
       // A program may have opened the file for writing meanwhile.
       if (node.entry)
@@ -319,6 +325,15 @@ export class FileSystem {
     return new OpenFile(directory, entry, isIndexer(program) ? null : this.#prefetcher);
   }
 
+  async #requireNoSelfCopy({ parent, name }: Named, entry: FileEntry, threadId: number): Promise<void> {
+    const destination = this.#options.programs.destinationOf(threadId);
+    const directory = this.#treeOf(parent);
+    if (!destination || !(directory instanceof GroupDirectory)) return;
+    const names = [name];
+    for (let level = parent; level.parent; level = level.parent) names.unshift(level.name);
+    await requireNoSelfCopy(destination, { directory, entry, names });
+  }
+
   /** Reports whether a program has the file of this place open in one of the group's snapshots. */
   #isOpenInSnapshot({ groupId, path }: Place): boolean {
     return this.#files.values().some(({ node, source }) => {
@@ -355,7 +370,8 @@ export class FileSystem {
 
   #give(parent: Node, name: string, seen: Seen, isCurrent = true): Found {
     const attributes = this.#nodes.attributesOf(this.#nodes.give(parent, name, seen), seen);
-    return { attributes, validS: isCurrent ? NAME_VALID_S : 0 };
+    // The kernel must not answer for a file that `mv` could destroy.
+    return { attributes, validS: isCurrent && !hasLocalCopy(seen) ? NAME_VALID_S : 0 };
   }
 
   #register(handle: FileHandle): number {
@@ -390,4 +406,9 @@ export class FileSystem {
     if (!this.#savesIfAny) throw new CallError('EROFS');
     return this.#savesIfAny;
   }
+}
+
+/** Reports whether this is a file of the group that the daemon reads from a folder or a share on this computer. */
+function hasLocalCopy(seen: Seen): seen is FileEntry {
+  return 'is_here' in seen;
 }

@@ -7,7 +7,7 @@ import { pathDirectories } from '../../codec/system/base/tools.ts';
 import { ownGid, ownUid } from '../../codec/system/base/users.ts';
 import { FUSE_MOUNTS, mountFuse } from '../../codec/system/desktop/fuse.ts';
 import type { Mount } from '../../codec/system/desktop/webdav-client.ts';
-import { programOfThread } from '../../codec/system/process/program-name.ts';
+import { commandLineOfThread, programOfThread } from '../../codec/system/process/program-name.ts';
 import { holdYoungGeneration } from '../../codec/system/process/start-up.ts';
 import { MOUNT_SOURCE_NAME } from '../read/mount-point.ts';
 import { DaemonLink } from './daemon-link.ts';
@@ -56,7 +56,7 @@ export async function mountFuseDrive(
 
   holdYoungGeneration();
   const link = new DaemonLink(socket, timeoutMs);
-  const programs = new Programs(programOfThread, onHeavyReader);
+  const programs = new Programs({ programOf: programOfThread, commandLineOf: commandLineOfThread }, onHeavyReader);
   const folderLink = new DaemonLink(socket, timeoutMs);
   const folders = lock && new HiddenFolders(folderLink, onRefusal);
   const files = new FileSystem({ link, view, owner: { uid: ownUid(), gid: ownGid() }, programs, folders });

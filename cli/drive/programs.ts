@@ -1,6 +1,8 @@
 // Knows which programs read the drive. A crawler would fetch whole groups that nobody has opened.
 import { LRUCache } from 'lru-cache';
 import { getOrInsert } from '../../codec/maps.ts';
+import type { CommandLine } from '../../codec/system/process/program-name.ts';
+import { type Destination, destinationOf, isCopier } from './self-copy.ts';
 
 /**
  * The indexers of GNOME, KDE and Recoll, and thumbnailers. The kernel cuts a name after 15 bytes, as in
@@ -11,6 +13,12 @@ const INDEXER = /^(tracker-(extract|miner)|localsearch|baloo_file|recollindex|tu
 const HEAVY = { bytes: 1e9, files: 200, windowMs: 60_000 };
 /** A thread's name is looked up again after this time, because it may have started another program. */
 const NAME_TTL_MS = 100;
+
+/** What the system knows about a thread. */
+export interface Threads {
+  programOf(threadId: number): string;
+  commandLineOf(threadId: number): CommandLine | null;
+}
 
 interface Usage {
   readonly sinceMs: number;
@@ -28,19 +36,29 @@ export function heavyReaderText(program: string): string {
 }
 
 export class Programs {
+  readonly #threads: Threads;
   readonly #names: LRUCache<number, string>;
   readonly #usage = new LRUCache<string, Usage>({ max: 100 });
   readonly #reported = new Set<string>();
   readonly #onHeavyReader: (program: string) => void;
 
   /** @param onHeavyReader is called once for each program. */
-  constructor(programOfThread: (threadId: number) => string, onHeavyReader: (program: string) => void) {
-    this.#names = new LRUCache({ max: 100, ttl: NAME_TTL_MS, ttlResolution: 0, memoMethod: programOfThread });
+  constructor(threads: Threads, onHeavyReader: (program: string) => void) {
+    this.#threads = threads;
+    this.#names = new LRUCache({ max: 100, ttl: NAME_TTL_MS, ttlResolution: 0, memoMethod: threads.programOf });
     this.#onHeavyReader = onHeavyReader;
   }
 
   nameOf(threadId: number): string {
     return this.#names.memo(threadId);
+  }
+
+  /** Returns where a thread copies to; null unless its program is one that overwrites before it reads. */
+  destinationOf(threadId: number): Destination | null {
+    // The cached name may be that of the shell, which has just become the program.
+    const program = this.#threads.programOf(threadId);
+    const commandLine = isCopier(program) ? this.#threads.commandLineOf(threadId) : null;
+    return commandLine && destinationOf(program, commandLine);
   }
 
   onRead(program: string, { nodeId, size }: { nodeId: number; size: number }, nowMs = performance.now()): void {

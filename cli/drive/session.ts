@@ -81,7 +81,7 @@ export class Session {
       case 'INIT':
         return fuse.encodeInit(request);
       case 'LOOKUP':
-        return fuse.encodeEntry(await files.lookup(nodeId, request.name));
+        return fuse.encodeEntry(await files.lookup(nodeId, request.name, request.threadId));
       case 'GETATTR':
         return fuse.encodeAttributes(files.attributes(nodeId));
       case 'READLINK':

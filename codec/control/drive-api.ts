@@ -29,6 +29,8 @@ const fileEntrySchema = v.strictObject({
   source: v.nullable(v.string()),
   /** The revision that was listed. */
   revision: countSchema,
+  /** A folder or a share on this computer had its content when it was listed. */
+  is_here: v.optional(v.literal(true)),
 });
 export type FileEntry = v.InferOutput<typeof fileEntrySchema>;
 
@@ -77,6 +79,11 @@ export const driveApi = {
       local_only: v.boolean(),
     },
     v.strictObject({ bytes: v.instance(Uint8Array) }),
+  ),
+  /** Reports whether a content can be read now only from the file at `path`, which has no symlinks. */
+  is_only_source: read(
+    { ...groupFields, file_name, hash, path: pathSchema },
+    v.strictObject({ is_only_source: v.boolean() }),
   ),
   /** Returns whole contents, fetched in one batch. A content that did not arrive is null. */
   read_small_files: read(

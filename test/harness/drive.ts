@@ -15,6 +15,7 @@ export class DirectDrive {
   readonly files: FileSystem;
   /** The program that opens files. */
   program = 'cat';
+  args: readonly string[] = [];
   /** The methods that were called at the daemon, except for streams. */
   readonly calls: string[] = [];
   /** The inodes whose pages the kernel was asked to drop. */
@@ -33,17 +34,16 @@ export class DirectDrive {
     const link = this.#connect(socket, timeoutMs);
     const onRefusal = ({ message }: Error) => this.refusals.push(message);
     const folders = takesSaves ? new HiddenFolders(this.#connect(socket, timeoutMs), onRefusal) : null;
-    const programs = new Programs(
-      () => this.program,
-      () => {},
-    );
+    const threads = { programOf: () => this.program, commandLineOf: () => ({ args: this.args, directory: '/' }) };
+    const programs = new Programs(threads, () => {});
     this.files = new FileSystem({ link, view, owner: { uid: 0, gid: 0 }, programs, folders });
     this.files.onOutdated = (nodeIds) => this.invalidated.push(...nodeIds);
   }
 
   async stat(path: string): Promise<Attributes> {
     let attributes = this.files.attributes(ROOT_ID);
-    for (const name of path.split('/').filter(Boolean)) ({ attributes } = await this.files.lookup(attributes.id, name));
+    for (const name of path.split('/').filter(Boolean))
+      ({ attributes } = await this.files.lookup(attributes.id, name, ++this.#lastThread));
     return attributes;
   }
 
@@ -147,7 +147,7 @@ export class DirectDrive {
     if (!isDirectory(parent)) throw new CallError('ENOTDIR');
     const at = { nodeId: parent.id, name: leafName(path) };
     try {
-      return { at, found: (await this.files.lookup(at.nodeId, at.name)).attributes };
+      return { at, found: (await this.files.lookup(at.nodeId, at.name, ++this.#lastThread)).attributes };
     } catch (error) {
       if (error instanceof CallError && error.errno === 'ENOENT') return { at, found: null };
       throw error;

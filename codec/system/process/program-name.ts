@@ -1,6 +1,13 @@
-// Names the program of a thread on Linux.
-import { readFileSync } from 'node:fs';
+// Describes the program of a thread on Linux.
+import { readFileSync, readlinkSync } from 'node:fs';
 import { orNull } from '../../or-null.ts';
+
+export interface CommandLine {
+  /** Without the program's own name. */
+  readonly args: readonly string[];
+  /** The working directory. */
+  readonly directory: string;
+}
 
 /**
  * Returns the first 15 bytes of the name of a thread's process; '' if it is unknown. The command line is not read,
@@ -10,4 +17,12 @@ export function programOfThread(threadId: number): string {
   const status = orNull(() => readFileSync(`/proc/${threadId}/status`, 'utf8')) ?? '';
   const pid = /^Tgid:\s*(\d+)/m.exec(status)?.[1];
   return (pid && orNull(() => readFileSync(`/proc/${pid}/comm`, 'utf8').trimEnd())) || '';
+}
+
+/** Returns a thread's command line; null if it is unknown. Use it only for a program that maps no file of a drive. */
+export function commandLineOfThread(threadId: number): CommandLine | null {
+  return orNull(() => ({
+    args: readFileSync(`/proc/${threadId}/cmdline`, 'utf8').split('\0').slice(1, -1),
+    directory: readlinkSync(`/proc/${threadId}/cwd`),
+  }));
 }

@@ -7,17 +7,18 @@ import { unlessAborted } from '../../base/system/unless-aborted.ts';
 import { fixedRuleOf } from '../../folder/rules/ignore.ts';
 import type { Receiver, Wanted } from '../../network/flow/folder-ports.ts';
 import { COMMAND_MS_DEFAULT, type TrackerClient } from '../../network/trackers/client.ts';
-import type { ReadOptions } from '../../transfers/reader/ports.ts';
-import type { ControlContext, ControlHandlers } from '../base/context.ts';
+import { versionParamsOf } from '../../network/trackers/tracker-port.ts';
+import { type ReadOptions, versionRefOf } from '../../transfers/reader/ports.ts';
+import { type ControlContext, type ControlHandlers, callOptions } from '../base/context.ts';
 
 /** Beyond this many changed paths, listing the directories again is cheaper than reading the feed. */
 const CHANGED_PATHS_MAX = 2_000;
 
-type DriveContext = Pick<ControlContext, 'client' | 'reads' | 'dataPlane'>;
+type DriveContext = Pick<ControlContext, 'client' | 'copies' | 'reads' | 'dataPlane'>;
 type SmallFile = Wanted & { readonly index: number };
 
 export function driveHandlers(context: DriveContext): ControlHandlers<keyof typeof driveApi> {
-  const { client, reads, dataPlane } = context;
+  const { client, copies, reads, dataPlane } = context;
   return {
     watch_drive: async (params, { signal, emit }) => {
       const { group_id, is_read_only: isReadOnly = false, timeout_ms: timeoutMs = COMMAND_MS_DEFAULT } = params;
@@ -37,7 +38,17 @@ export function driveHandlers(context: DriveContext): ControlHandlers<keyof type
         const leadsOutside = row.kind === 'link' && !isInsideSymlink(row.path, row.target!);
         if (leadsOutside || fixedRuleOf(row.path) !== null) hidden.add(row.path);
       });
-      return { entries: nodes.flatMap((node) => (hidden.has(node.path) ? [] : entryOf(node, revision))), next };
+      const isHere = (hash: string): boolean =>
+        copies.has({ groupId: group_id, manifestHash: Buffer.from(hash, 'hex') }, 'own');
+      const entries = nodes.flatMap((node) => (hidden.has(node.path) ? [] : entryOf(node, revision, isHere)));
+      return { entries, next };
+    },
+
+    is_only_source: async ({ group_id, file_name, hash, path, ...rest }, { signal }) => {
+      const content = versionRefOf({ groupId: group_id, fileName: file_name, hash });
+      if (!(await copies.isOnlyAt(content, path))) return { is_only_source: false };
+      const { peers } = await client.read('locate_file', versionParamsOf(content), callOptions(rest, signal));
+      return { is_only_source: !peers.some(({ complete }) => complete) };
     },
 
     read_bytes: async ({ group_id, file_name, hash, first, length, local_only, timeout_ms }, { signal }) => {
@@ -68,7 +79,7 @@ export function driveHandlers(context: DriveContext): ControlHandlers<keyof type
   };
 }
 
-function entryOf(node: ExactNode, revision: number): DriveEntry {
+function entryOf(node: ExactNode, revision: number, isHere: (hash: string) => boolean): DriveEntry {
   const { path, changed_at } = node;
   const name = leafName(path);
   if (node.kind === 'directory') return { name, changed_at, size: 0, kind: 'directory' };
@@ -77,7 +88,8 @@ function entryOf(node: ExactNode, revision: number): DriveEntry {
   }
   const { size, executable, hash, offset, thinned, file_name } = node;
   const source = file_name === fileNameOfPath(path) ? null : file_name;
-  return { name, changed_at, size, kind: 'file', executable, hash, offset, thinned, source, revision };
+  const entry = { name, changed_at, size, kind: 'file', executable, hash, offset, thinned, source, revision } as const;
+  return isHere(hash) ? { ...entry, is_here: true } : entry;
 }
 
 /** Emits a group's revision, and then its changes. It returns if they cannot be continued. */

@@ -7,7 +7,7 @@ import * as v from 'valibot';
 import type { ControlResult } from '../../../codec/control/control-api.ts';
 import { driveErrnoSchema, type driveSavesApi } from '../../../codec/control/drive-api.ts';
 import { type Advice, MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
-import { parentOf } from '../../../codec/group-path.ts';
+import { fileNameOfPath, parentOf } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { requireDriveSaves } from '../../../codec/system/desktop/fuse.ts';
 import { hiddenFoldersDir } from '../../../codec/system/files/hidden-folders.ts';
@@ -109,7 +109,11 @@ export function driveSavesHandlers(context: ControlContext): ControlHandlers<key
       await untilStarted(folder, () => drive.isReady, signal);
       const moveInGroup = (path: string, to: string) =>
         client.command('edit_entries', { group_id, edits: [{ path, to, replace: false }] }, callOptions(rest));
-      const isReadElsewhere = is_read_elsewhere === true || reads.hasReadOnlyDrive(group_id);
+      const isStreamed = reads.reader.isReading({
+        groupId: group_id,
+        fileName: fileNameOfPath(change.path.normalize()),
+      });
+      const isReadElsewhere = is_read_elsewhere === true || isStreamed || reads.hasReadOnlyDrive(group_id);
       try {
         await drive.change(change, { signal, moveInGroup, isReadElsewhere });
         return { root, content: change.op === 'write' ? drive.contentAt(change.path) : null, refusal: null };

@@ -1,6 +1,8 @@
 // The single lookup of local copies by content hash, across all holders. A holder only knows what it last saw, so
 // whoever receives the bytes still verifies them. Lookups by name, such as what a download may replace, are elsewhere.
 
+import { realpath } from 'node:fs/promises';
+import { sep } from 'node:path';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { isLogUnconfirmed } from '../../../codec/service/closed-server.ts';
@@ -8,7 +10,7 @@ import { isErrno, transientError } from '../../base/system/disk-error.ts';
 import { sameFile } from '../../base/system/file-identity.ts';
 import { diskAnswers } from '../../base/system/network-disks.ts';
 import { PieceFile } from '../disk/piece-file.ts';
-import { compareShare } from '../disk/tree/tree-index.ts';
+import { compareShare, compareUnlessSilent } from '../disk/tree/tree-index.ts';
 import { BundleSearch } from './bundle-search.ts';
 import {
   type ContentKey,
@@ -59,6 +61,20 @@ export class LocalCopies {
 
   has(content: ContentKey, purpose: CopyPurpose): boolean {
     return this.find(content, purpose).next().done === false;
+  }
+
+  /**
+   * Reports whether a file is one of a content's copies, or part of one, and no other copy is unchanged.
+   * @param path without symlinks.
+   */
+  async isOnlyAt(content: ContentKey, path: string): Promise<boolean> {
+    let isThere = false;
+    for (const copy of this.find(content, 'own')) {
+      const real = (await diskAnswers(copy.path)) && (await realpath(copy.path).catch(() => null));
+      if (real && `${path}${sep}`.startsWith(`${real}${sep}`)) isThere = true;
+      else if (real && !copy.corrupt && (await compareUnlessSilent(copy)) === 'intact') return false;
+    }
+    return isThere;
   }
 
   /**

@@ -134,6 +134,15 @@ export class Reader {
     this.#checkEpoch++;
   }
 
+  /** Reports whether a read of a file is under way, of any of its versions. */
+  isReading({ groupId, fileName }: Omit<ContentRef, 'hash'>): boolean {
+    const isOfFile = (ref: ContentRef): boolean => ref.groupId === groupId && ref.fileName === fileName;
+    return (
+      this.#opening.values().some(({ ref }) => isOfFile(ref)) ||
+      this.#opened.values().some(({ content, users }) => users > 0 && isOfFile(content.ref))
+    );
+  }
+
   /** Returns the hashes of the group's contents that are cached or being read. */
   hashesOf(groupId: string): string[] {
     const read = [...[...this.#opening].map(({ ref }) => ref), ...[...this.#opened].map(({ content }) => content.ref)];

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
+import { ROOT_ID } from '../../../cli/drive/protocol.ts';
 import { WebDavTree } from '../../../cli/drive/webdav-tree.ts';
 import { RemoteTree } from '../../../cli/read/remote-tree.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
@@ -86,6 +87,29 @@ test("a member's .git and a false snapshot directory are not shown", async () =>
   safety.equal(await drive.walk(''), ['d/kept']);
   safety.is(await failureOf(drive.stat('.git')), 'ENOENT');
   safety.equal(await drive.list('.mt-snapshots'), []);
+});
+
+test('cp, mv and dd are stopped before they overwrite the only source of the file that they read', async () => {
+  await bob.publish('talk', 'the only copy');
+  bob.write('backup/talk', 'another text!');
+  const run = (program: string, ...args: string[]): Promise<string> => {
+    Object.assign(drive, { program, args });
+    return failureOf(drive.read('talk'));
+  };
+  const outcomes = {
+    file: await run('cp', 'talk', bob.path('talk')),
+    directory: await run('mv', 'talk', bob.path(), '-v'),
+    option: await run('cp', '-vt', bob.path(), 'talk'),
+    dd: await run('dd', `of=${bob.path('talk')}`, 'if=talk'),
+  };
+  safety.equal(outcomes, { file: 'FORBIDDEN', directory: 'FORBIDDEN', option: 'FORBIDDEN', dd: 'FORBIDDEN' });
+  safety.is(await drive.files.lookup(ROOT_ID, 'talk', 0).catch(() => null), null, 'mv only looks the file up');
+
+  assert.is(await run('cp', 'talk', bob.path('backup')), 'success');
+  assert.is(await run('cmp', 'talk', bob.path('talk')), 'success');
+  safety.is((await drive.files.lookup(ROOT_ID, 'talk', 0)).validS, 0, 'the kernel asks about each use of the name');
+  await ann.download('talk');
+  await until('Ann is a source', async () => (await run('cp', 'talk', bob.path())) === 'success');
 });
 
 test('an inode number is the same in the next mount, and differs for the next version', async () => {

@@ -13,7 +13,7 @@ test('indexers and thumbnailers are known by the 15 bytes that the kernel keeps 
 
 test('a program is reported once, if it reads a gigabyte from over 200 files in a minute', () => {
   const reported: string[] = [];
-  const programs = new Programs(String, (program) => reported.push(program));
+  const programs = new Programs({ programOf: String, commandLineOf: () => null }, (program) => reported.push(program));
   for (const [program, { files, size, pauseMs }] of Object.entries({
     player: { files: 200, size: 1e8, pauseMs: 1 },
     compiler: { files: 900, size: 1e6, pauseMs: 1 },

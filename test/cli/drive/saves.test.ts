@@ -143,6 +143,17 @@ check('an only copy survives cp from a snapshot onto itself', async () => {
   safety.is(String(await drive.readHandle(handle)), 'one');
 });
 
+check('an only copy survives a download by WebDAV onto itself', async () => {
+  await saveOnlyCopies({ plan: 'one' });
+  const { reads } = bob.daemon.context;
+  const { signal } = new AbortController();
+  const tree = reads.tree({ groupId: group_id, revision: null, timeoutMs: 60_000 });
+  const file = await tree.find('plan', signal);
+  // The client opens its destination once the first bytes have come.
+  await tree.read(file, { first: 0, length: 3 }, () => drive.write(at('plan'), ''), signal);
+  safety.equal(archivedTexts(), ['one']);
+});
+
 check('a file whose copy does not fit is not overwritten while a read-only drive shows it', async () => {
   await saveOnlyCopies({ plan: 'one', notes: 'two' });
   const space = mock.method(RealDisk.prototype, 'space', () => ({ freeBytes: 0, capacityBytes: 2 ** 30 }));
@@ -194,13 +205,13 @@ check('no call leaves the hidden folder through a directory that was replaced wi
   await drive.makeDirectory(at('work'));
   // A program's working directory keeps its inode, and the kernel has just found a name in it free.
   const { id } = await drive.stat(at('work'));
-  assert.is(await failureOf(drive.files.lookup(id, 'new')), 'ENOENT');
+  assert.is(await failureOf(drive.files.lookup(id, 'new', 0)), 'ENOENT');
 
   fs.rmdirSync(bob.path('work'));
   fs.symlinkSync(outside, bob.path('work'));
   await failureOf(drive.files.create({ nodeId: id, name: 'new' }, { mode: 0o644, flags: fs.constants.O_WRONLY }));
   safety.equal(fs.readdirSync(outside), ['own']);
-  safety.is(await failureOf(drive.files.lookup(id, 'own')), 'ENOENT');
+  safety.is(await failureOf(drive.files.lookup(id, 'own', 0)), 'ENOENT');
 });
 
 check('a folder that moves into the drive keeps its files, and stops fetching the others', async () => {
@@ -323,7 +334,7 @@ check('a new file costs one call to the daemon', async () => {
   await start({ plan: 'one' });
   const { id } = await drive.stat(group_id);
   drive.calls.length = 0;
-  assert.is(await failureOf(drive.files.lookup(id, 'new')), 'ENOENT');
+  assert.is(await failureOf(drive.files.lookup(id, 'new', 0)), 'ENOENT');
   await drive.files.create({ nodeId: id, name: 'new' }, { mode: 0o644, flags: fs.constants.O_WRONLY });
   assert.equal(drive.calls, ['find_in_drive']);
 });

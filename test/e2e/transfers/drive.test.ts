@@ -121,6 +121,25 @@ const codeOf = (call: Promise<unknown>): Promise<string> =>
 
 runSideBySide('the drive', [
   {
+    name: 'cp and mv do not destroy the only copy of a file by copying it from the drive into its folder',
+    skip,
+    run: async (scene) => {
+      const [a] = await scene.join();
+      const files = { top: a.file('top', 3 * MIB), 'docs/plan': a.file('docs/plan', 3 * MIB) };
+      await (await a.sync()).ok('wait');
+      await inDrive(scene, scene.ann, async (root) => {
+        const copies = ['cp top "$to"', 'cp -a . "$to"', 'cp -r docs "$to"', 'mv t* "$to"', 'install top "$to"'];
+        for (const copy of copies) {
+          const output = await sh(scene, root, `to='${a.root}'; ls -l; ${copy} 2>&1 || true`);
+          for (const [path, { sha1 }] of Object.entries(files))
+            safety.match(await sh(scene, a.root, `sha1sum ${path}`), sha1, copy);
+          assert.match(output, 'Permission denied', copy);
+        }
+        safety.match(await sh(scene, root, 'to=$(mktemp -p ~); cp top $to; sha1sum $to'), files.top.sha1);
+      });
+    },
+  },
+  {
     name: 'grep, tar, rsync, git and a Python data loader read the same as in the folder',
     skip: without('rsync', 'git', 'python3'),
     run: async (scene) => {

@@ -767,6 +767,20 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: ['cli/drive/saves', 'from a read-only drive onto itself'],
   },
   {
+    name: 'a save destroys the version that a WebDAV client is copying',
+    file: 'daemon/control/folders/drive-saves.ts',
+    find: ' || isStreamed',
+    replace: '',
+    test: ['cli/drive/saves', 'by WebDAV onto itself'],
+  },
+  {
+    name: 'cp overwrites the only source of the file that it reads in the drive',
+    file: 'cli/drive/self-copy.ts',
+    find: 'if (!is_only_source) continue;',
+    replace: 'continue;',
+    test: ['cli/drive/file-system', 'cp, mv and dd are stopped'],
+  },
+  {
     name: 'a save destroys the version that is being copied from a snapshot',
     file: 'daemon/control/folders/drive-saves.ts',
     find: 'is_read_elsewhere === true || ',

@@ -43,7 +43,7 @@ export class DriveRefusal extends Error {
 
 export interface DrivePorts {
   readonly signal: AbortSignal;
-  /** A program may be copying the file's published version onto it, from a read-only drive or a snapshot. */
+  /** A program may be copying the file's published version onto it, from a read-only drive, a snapshot or WebDAV. */
   readonly isReadElsewhere?: boolean;
   /** Renames an entry at the trackers. It replaces nothing. @throws MtError */
   moveInGroup(path: string, to: string): Promise<unknown>;
