@@ -65,7 +65,12 @@ async function scan(engine: Engine, signal: AbortSignal): Promise<boolean> {
 
 async function* unpublishedIn({ view, signal }: Engine): AsyncGenerator<{ path: string; waits: boolean }> {
   if (signal.aborted) return;
-  const waiting = new Set(view.waiting().map(({ path }) => path));
+  // A private path also waits if this disk has nothing there, because it keeps the group's file away.
+  const isEmptyPlace = ({ local, remote }: Row): boolean => local === null && remote !== null;
+  const entries = view
+    .waiting()
+    .filter(({ path, cause }) => cause !== 'uncovered' || !isEmptyPlace(view.rows.get(path)));
+  const waiting = new Set(entries.map(({ path }) => path));
   for (const path of waiting) yield { path, waits: true };
 
   for (const row of view.rows.below('')) {

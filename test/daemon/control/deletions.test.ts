@@ -142,6 +142,20 @@ test('a departure says nothing of a folder that has published everything', async
   assert.equal({ exit, stderr }, { exit: 0, stderr: '' });
 });
 
+test('a departure does not name a waiting path at which only the group has a file', async () => {
+  await newGroup();
+  await sync(ann);
+  await mt(bob, 'ignore', group_id, 'site/.env', '--local');
+  bob.write(at('site/.env'), 'of Bob');
+  await settle();
+  rmSync(bob.path(at('site/.env')));
+  ann.write(at('site/.env'), 'of Ann');
+  await settle(ann);
+  renameSync(ann.path(at('site')), ann.path(at('web')));
+  await until('it waits', () => bob.daemon.context.folders.receiver(group_id)!.view.waiting().length > 0);
+  assert.equal(await bob.call('list_unpublished', { group_id, path: null }), {});
+});
+
 test('mt leave_group names a file that waits, and the method refuses without yes', async () => {
   await newGroup();
   await sync(ann);
