@@ -90,8 +90,8 @@ async function saveOnlyCopies(content: Record<string, string>): Promise<void> {
 }
 
 /** Returns the contents of Bob's version archive. */
-function archivedTexts(): string[] {
-  const directory = bob.path(`.mt-kept/${group_id}`);
+function archivedTexts(root = bob.path()): string[] {
+  const directory = join(root, '.mt-kept', group_id);
   const names = fs.readdirSync(directory).filter((name) => /^[0-9a-f]{64}-/.test(name));
   return names.map((name) => fs.readFileSync(join(directory, name), 'utf8')).sort();
 }
@@ -163,6 +163,20 @@ check('a file whose copy does not fit is not overwritten while a read-only drive
   await openSecondDrive().stat(at('plan'));
   safety.is(await failureOf(drive.write(at('plan'), '')), 'ENOSPC');
   assert.match(drive.refusals[0]!, /another mount/);
+});
+
+check('a folder keeps its earlier versions when it moves into the drive', async () => {
+  ann.write('plan', 'one');
+  for (const member of [ann, bob]) await member.call('sync', { group_id, path: member.path(), yes: true });
+  await settled();
+  // Ann's version archive gets the file too, so she could confirm a copy.
+  await ann.call('remove_file', { group_id, file_name: 'plan' });
+  await settled();
+  const root = join(team.dir, `hidden-${group_id}`);
+  await bob.call('sync_in_drive', { group_id, path: root });
+  await bob.call('free', { group_id, paths: [''] });
+  await settled();
+  safety.equal(archivedTexts(root), ['one']);
 });
 
 check('a group with a visible folder takes no saves', async () => {

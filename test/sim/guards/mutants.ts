@@ -774,6 +774,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: ['cli/drive/saves', 'by WebDAV onto itself'],
   },
   {
+    name: 'a folder in the drive frees its earlier versions unasked',
+    file: 'daemon/folder/engine/round/collector.ts',
+    find: ' && !workspace.policy.isInDrive',
+    replace: '',
+    test: ['cli/drive/saves', 'keeps its earlier versions'],
+  },
+  {
     name: 'cp overwrites the only source of the file that it reads in the drive',
     file: 'cli/drive/self-copy.ts',
     find: 'if (!is_only_source) continue;',

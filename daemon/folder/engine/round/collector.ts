@@ -46,7 +46,8 @@ export async function collectArchive(deps: Deps): Promise<void> {
   const staying = judged.filter((candidate) => !destroyer.wouldDestroy(candidate.file, candidate, nowMs));
   const { chosen, isFinal } = quota ? { chosen: [], isFinal: true } : chooseOverLimit(deps, staying, nowMs);
   const over = new Set<Candidate>(chosen);
-  const isFreed = record.isActive && selectsNothing(record.selection);
+  // A folder in the drive selects nothing by itself, so its user has not asked for any space.
+  const isFreed = record.isActive && !workspace.policy.isInDrive && selectsNothing(record.selection);
   await evictor.evict(
     judged.map((candidate) => ({
       file: candidate.file,
