@@ -8,6 +8,7 @@ import { FILE_CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { describeAppRights } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { isLoopback } from '../render/links.ts';
 import { formatTime } from '../render/units.ts';
 
 export default class AppPassword extends BaseCommand<'app_password'> {
@@ -79,7 +80,8 @@ The password ends when you change your own password, or when this computer is re
       this.note('It also reads every snapshot, including files that were deleted since. With the password in MT_KEY:');
       this.noteVerbatim(`  curl -fu ":$MT_KEY" ${snapshots_url}NAME/ -o NAME.zip`);
     }
-    if (urlReachability(url) === 'private') this.note('The address works only in the local network or a VPN.');
+    if (isLoopback(url)) this.note("The address works only on the gateway's own computer.");
+    else if (urlReachability(url) === 'private') this.note('The address works only in the local network or a VPN.');
     this.note(`To end it: mt computers --forget ${computer_id}`);
   }
 }

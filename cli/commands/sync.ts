@@ -215,7 +215,8 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   /** Turns the guard on or off, or undoes the changes that wait. */
   async #guard(group_id: string, action: GuardAction): Promise<void> {
     const guarded = await this.rpc('guard', { group_id, action }, { unbounded: true });
-    this.done(guarded, guardReport(action, guarded));
+    const { user_id } = await this.rpc('whoami', {});
+    this.done(guarded, guardReport(action, guarded, user_id));
   }
 
   /** Publishes the waiting entries at the typed paths, or else the held changes. */

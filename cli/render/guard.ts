@@ -19,7 +19,12 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   moved_in: "moved here from another group's folder, perhaps by mistake",
 };
 
-export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: ControlResult<'guard'>): string {
+/** @param userId whose changes an undo concerns. */
+export function guardReport(
+  action: 'on' | 'off' | 'confirm' | 'undo',
+  answer: ControlResult<'guard'>,
+  userId: string | null = null,
+): string {
   const { group_id, released, held, archived = [] } = answer;
   const where = escapeForTerminal(answer.path);
   const publishing = released ? [`Publishing the held changes (${formatHeldChanges(released)}).`] : [];
@@ -48,7 +53,8 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: C
   if (archived.length > 0) lines.push(...archivedLines(group_id, archived));
   if (published > 0) {
     const count = plural(published, 'deletion or overwrite was', 'deletions and overwrites were');
-    lines.push(`${count} published before the hold. To undo that too: mt rewind ${group_id} --to r${revision}`);
+    const rewind = `mt rewind ${group_id} --to r${revision} --by ${userId ?? 'USER'}`;
+    lines.push(`${count} published before the hold. To undo that too, with your later changes: ${rewind}`);
   }
   if (held) lines.push('Files are still changing, so the hold continues. Stop what changes them, and undo again.');
   return lines.join('\n');

@@ -143,7 +143,7 @@ export function reachNotes({ url, reach }: Pick<CreatedLink, 'url' | 'reach'>): 
   ];
 }
 
-function isLoopback(url: string): boolean {
+export function isLoopback(url: string): boolean {
   return /^(localhost$|127\.|\[::1\])/.test(new URL(url).hostname);
 }
 

@@ -72,6 +72,8 @@ runSideBySide('the guard', [
         (await a.member.mt('sync', a.group, '--undo')).stdout,
         /112 edited or new files.*\n(.*\n)? {2}plan\n/,
       );
+      await a.ok('wait');
+      safety.is((await a.ok<{ archived: unknown[] }>('sync')).archived.length, 112, 'they are listed at once');
       await expectEverywhere([a, b], content);
       safety.equal(await b.listed('--removed'), []);
       safety.is((await b.versionsOf('plan')).length, 1);

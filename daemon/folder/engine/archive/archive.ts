@@ -394,6 +394,8 @@ export class Archive {
       isVerified: false,
       disposition: kept,
     });
+    // The status lists it at once, because its user may be looking for it. The next collection asks the trackers.
+    if (kept === 'unreceived') workspace.archived.setOrphan({ name }, true);
   }
 
   #isUnchanged(file: ArchivedFile): boolean {

@@ -78,7 +78,7 @@ export class ArchiveTable {
   }
 
   /** Records whether the trackers cannot restore the file. */
-  setOrphan({ name }: ArchivedFile, isOrphan: boolean): void {
+  setOrphan({ name }: Pick<ArchivedFile, 'name'>, isOrphan: boolean): void {
     const orphan = isOrphan ? 1 : null;
     this.#db.write('UPDATE archive SET orphan = ? WHERE name = ? AND orphan IS NOT ?', orphan, name, orphan);
   }
