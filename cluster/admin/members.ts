@@ -67,7 +67,7 @@ function done(action: AdminAction, number: number): string {
   const shown = formatAddress(action.address);
   return (
     `Tracker ${number} is expected at ${shown}. Start it there, with the tracker file and the cluster key:\n` +
-    `  mt trackerd <tracker_info_file> ${number} --listen ${shown}`
+    `  mt trackerd <tracker_info_file> ${number} --listen ${shown} --cluster-key <key_file>`
   );
 }
 

@@ -234,12 +234,12 @@ function howToLogIn(userId: string, issued: IssuedLoginCode | undefined): string
   return `with the password and this login code, which works once, for a day:\n  mt join ${issued.code}${inBrowser}`;
 }
 
-const HEAD = ['user', 'groups', 'files', 'metadata', 'last seen'];
+const HEAD = ['user', 'groups owned', 'files', 'metadata', 'last seen'];
 
 function formatUserRow(row: Result<AdminApi, 'users'>['users'][number]): string[] {
   const seen = row.last_seen === null ? 'never' : new Date(row.last_seen).toISOString().slice(0, 16).replace('T', ' ');
   return [
-    withGuestMark(row.user_id, row.guest),
+    withGuestMark(row.user_id, row.guest) + (row.suspended_at ? ' (suspended)' : ''),
     `${row.groups}`,
     `${row.files}`,
     `${Math.ceil(row.metadata_bytes / 1024)} KiB`,

@@ -189,6 +189,7 @@ async function growFirm(server: Computer): Promise<void> {
     for (const step of [0, 5, 11]) await server.ok('add_member', group, people[(index + step) % people.length]!);
   }
   await server.text('trackerd', 'users', 'suspend', 'colleague1');
+  assert.match(await server.text('trackerd', 'users', 'list'), /colleague1 \(suspended\)/);
   await server.text('trackerd', 'users', 'guest', 'colleague0');
 }
 

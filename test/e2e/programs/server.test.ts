@@ -81,6 +81,11 @@ run(
     await server.ok('login', 'ann', 'pw-ann');
     await server.ok('create_group', 'lab');
 
+    // A frozen supervisor is no reason to withhold the daemon's status, nor to call the server healthy.
+    process.kill(first.pid!, 'SIGSTOP');
+    const shown = await server.text('status').finally(() => process.kill(first.pid!, 'SIGCONT'));
+    assert.match(shown, /\bann\b[\s\S]*server +The server does not answer/);
+
     // A frozen program outlives its supervisor, and has the tracker's data while the next start begins.
     const frozen = first.programs[0]!.pid!;
     process.kill(frozen, 'SIGSTOP');
