@@ -17,7 +17,17 @@ import { AllGroups, type Directory, GroupDirectory } from './directories.ts';
 import type { Feed } from './feed.ts';
 import { type HiddenFolders, isPrivateName, type Place, placeOf } from './hidden-folders.ts';
 import { type Listing, listFolder, listGroups, listTree } from './listings.ts';
-import { type FileHandle, MODES, modeOf, NAME_VALID_S, type Node, Nodes, type Owner, type Seen } from './nodes.ts';
+import {
+  type FileHandle,
+  isOnDisk,
+  MODES,
+  modeOf,
+  NAME_VALID_S,
+  type Node,
+  Nodes,
+  type Owner,
+  type Seen,
+} from './nodes.ts';
 import { OpenFile } from './open-file.ts';
 import { Prefetcher } from './prefetcher.ts';
 import { isIndexer, type Programs } from './programs.ts';
@@ -83,14 +93,14 @@ export class FileSystem {
     const parent = this.#nodes.get(parentId);
     const place = this.#placeOf(parent, name);
     const seen = place && (await this.#findInFolder({ parent, name }, place));
-    if (seen) return this.#give(parent, name, seen);
+    if (seen && isOnDisk(seen)) return this.#give(parent, name, seen);
 
     const directory = this.#treeOf(parent);
-    const entry = await directory.find(name);
+    const entry = seen ?? (await directory.find(name));
     if (!entry) throw new CallError('ENOENT');
     // `mv` deletes its destination after this call, and before it opens the file.
-    if (hasLocalCopy(entry)) await this.#requireNoSelfCopy({ parent, name }, entry, threadId);
-    return this.#give(parent, name, entry, directory.isCurrent(entry));
+    if (entry.kind === 'file') await this.#requireNoSelfCopy({ parent, name }, entry, threadId);
+    return this.#give(parent, name, entry, seen !== null || directory.isCurrent(entry));
   }
 
   forget(nodeId: number, count: number): void {
@@ -409,6 +419,6 @@ export class FileSystem {
 }
 
 /** Reports whether this is a file of the group that the daemon reads from a folder or a share on this computer. */
-function hasLocalCopy(seen: Seen): seen is FileEntry {
+function hasLocalCopy(seen: Seen): boolean {
   return 'is_here' in seen;
 }

@@ -1,4 +1,5 @@
 // Knows which programs read the drive. A crawler would fetch whole groups that nobody has opened.
+import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
 import { getOrInsert } from '../../codec/maps.ts';
 import type { CommandLine } from '../../codec/system/process/program-name.ts';
@@ -41,6 +42,8 @@ export class Programs {
   readonly #usage = new LRUCache<string, Usage>({ max: 100 });
   readonly #reported = new Set<string>();
   readonly #onHeavyReader: (program: string) => void;
+  /** A command line with thousands of files is parsed once, and not for each of them. */
+  #lastCopy: { readonly commandLine: CommandLine; readonly destination: Destination | null } | null = null;
 
   /** @param onHeavyReader is called once for each program. */
   constructor(threads: Threads, onHeavyReader: (program: string) => void) {
@@ -58,7 +61,10 @@ export class Programs {
     // The cached name may be that of the shell, which has just become the program.
     const program = this.#threads.programOf(threadId);
     const commandLine = isCopier(program) ? this.#threads.commandLineOf(threadId) : null;
-    return commandLine && destinationOf(program, commandLine);
+    if (!commandLine) return null;
+    if (!isDeepStrictEqual(commandLine, this.#lastCopy?.commandLine))
+      this.#lastCopy = { commandLine, destination: destinationOf(program, commandLine) };
+    return this.#lastCopy!.destination;
   }
 
   onRead(program: string, { nodeId, size }: { nodeId: number; size: number }, nowMs = performance.now()): void {

@@ -12,13 +12,17 @@ import type { GroupDirectory } from './directories.ts';
 
 /** The programs that destroy their destination before they read. rsync and file managers write a new file first. */
 const COPIERS: ReadonlySet<string> = new Set(['cp', 'mv', 'install', 'dd']);
-/** Their options that take a value. */
+/** Their options that take a value, or that decide which files are overwritten. */
 const OPTIONS = {
   'target-directory': { type: 'string', short: 't' },
   suffix: { type: 'string', short: 'S' },
   mode: { type: 'string', short: 'm' },
   owner: { type: 'string', short: 'o' },
   group: { type: 'string', short: 'g' },
+  'no-target-directory': { type: 'boolean', short: 'T' },
+  'no-clobber': { type: 'boolean', short: 'n' },
+  force: { type: 'boolean', short: 'f' },
+  interactive: { type: 'boolean', short: 'i' },
 } as const;
 
 /** Where a program copies to. */
@@ -26,20 +30,28 @@ export interface Destination {
   readonly program: string;
   /** Absolute. It is a file or a directory. */
   readonly path: string;
+  /** The names that the program creates or overwrites in that directory. Null if it may be any name. */
+  readonly names: ReadonlySet<string> | null;
 }
 
 export function isCopier(program: string): boolean {
   return COPIERS.has(program);
 }
 
-/** Returns the destination in the command line of a program for which `isCopier` holds; null if it names none. */
-export function destinationOf(program: string, { args, directory }: CommandLine): Destination | null {
-  const { values, positionals } = parseArgs({ args: [...args], options: OPTIONS, strict: false });
+/** Returns the destination in the command line of a program for which `isCopier` holds; null if it overwrites none. */
+export function destinationOf(program: string, { text, directory }: CommandLine): Destination | null {
+  const { values, positionals } = parseArgs({ args: text.split('\0').slice(1, -1), options: OPTIONS, strict: false });
+  if ((values['no-clobber'] || values.update === 'none') && !values.force && !values.interactive) return null;
+
   const typed =
     program === 'dd'
       ? positionals.findLast((operand) => operand.startsWith('of='))?.slice('of='.length)
-      : (values['target-directory'] ?? positionals.at(-1));
-  return typeof typed === 'string' ? { program, path: resolve(directory, typed) } : null;
+      : (values['target-directory'] ?? positionals.pop());
+  if (typeof typed !== 'string') return null;
+
+  const names = new Set(positionals.map((source) => basename(source)));
+  const copiesContents = values['no-target-directory'] || values.parents || names.has('.') || names.has('..');
+  return { program, path: resolve(directory, typed), names: copiesContents ? null : names };
 }
 
 /**
@@ -48,7 +60,7 @@ export function destinationOf(program: string, { args, directory }: CommandLine)
  * @throws MtError FORBIDDEN
  */
 export async function requireNoSelfCopy(
-  { program, path: destination }: Destination,
+  destination: Destination,
   { directory, entry, names }: { directory: GroupDirectory; entry: FileEntry; names: readonly string[] },
 ): Promise<void> {
   const { link, groupId } = directory.scope;
@@ -57,9 +69,12 @@ export async function requireNoSelfCopy(
   const mountPoint = drives.find(({ pid }) => pid === process.pid)?.path;
   const source = mountPoint ? [basename(mountPoint), ...names] : names;
 
-  // The copy gets the last names of the source's path. How many depends on the options and the operand.
-  for (let count = 0; count <= source.length; count++) {
-    const path = join(destination, ...source.slice(source.length - count));
+  // The destination is the file itself, or a directory in which the copy gets the last names of the source's path.
+  const endings = source.flatMap((name, index) =>
+    destination.names?.has(name) === false ? [] : [source.slice(index)],
+  );
+  for (const ending of [[], ...endings]) {
+    const path = join(destination.path, ...ending);
     // This process must not enter a drive. A save there has its own protection, in the daemon.
     if (locateInDrive(path, drives)) continue;
     const stats = await stat(path).catch(() => null);
@@ -68,7 +83,7 @@ export async function requireNoSelfCopy(
     const real = await realpath(path);
     const { is_only_source } = await link.call('is_only_source', { group_id: groupId, file_name, hash, path: real });
     if (!is_only_source) continue;
-    const message = `${program} was stopped, because it would overwrite ${real}, from which the drive reads that file`;
+    const message = `${destination.program} was stopped, because it would overwrite ${real}, from which the drive reads that file`;
     throw new MtError('FORBIDDEN', message, 'The file is already there, and needs no copy.');
   }
 }

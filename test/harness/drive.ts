@@ -34,7 +34,10 @@ export class DirectDrive {
     const link = this.#connect(socket, timeoutMs);
     const onRefusal = ({ message }: Error) => this.refusals.push(message);
     const folders = takesSaves ? new HiddenFolders(this.#connect(socket, timeoutMs), onRefusal) : null;
-    const threads = { programOf: () => this.program, commandLineOf: () => ({ args: this.args, directory: '/' }) };
+    const threads = {
+      programOf: () => this.program,
+      commandLineOf: () => ({ text: [this.program, ...this.args, ''].join('\0'), directory: '/' }),
+    };
     const programs = new Programs(threads, () => {});
     this.files = new FileSystem({ link, view, owner: { uid: 0, gid: 0 }, programs, folders });
     this.files.onOutdated = (nodeIds) => this.invalidated.push(...nodeIds);

@@ -3,8 +3,8 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { orNull } from '../../or-null.ts';
 
 export interface CommandLine {
-  /** Without the program's own name. */
-  readonly args: readonly string[];
+  /** The program's name and its arguments, each followed by a NUL. */
+  readonly text: string;
   /** The working directory. */
   readonly directory: string;
 }
@@ -22,7 +22,7 @@ export function programOfThread(threadId: number): string {
 /** Returns a thread's command line; null if it is unknown. Use it only for a program that maps no file of a drive. */
 export function commandLineOfThread(threadId: number): CommandLine | null {
   return orNull(() => ({
-    args: readFileSync(`/proc/${threadId}/cmdline`, 'utf8').split('\0').slice(1, -1),
+    text: readFileSync(`/proc/${threadId}/cmdline`, 'utf8'),
     directory: readlinkSync(`/proc/${threadId}/cwd`),
   }));
 }

@@ -1,6 +1,7 @@
 // Finds the files that a departing computer's folders have, and that the group lacks. The trackers know nothing of
 // them, so no list of last copies has them, and a user who then deletes the directory would lose them.
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Unpublished } from '../../../codec/tracker/losses.ts';
 import { TIMER_MS_MAX } from '../../../codec/wire/rpc-wire.ts';
@@ -63,10 +64,15 @@ async function scan(engine: Engine, signal: AbortSignal): Promise<boolean> {
   return false;
 }
 
-async function* unpublishedIn({ view, signal }: Engine): AsyncGenerator<{ path: string; waits: boolean }> {
+async function* unpublishedIn({
+  view,
+  signal,
+  record: { path: root },
+}: Engine): AsyncGenerator<{ path: string; waits: boolean }> {
   if (signal.aborted) return;
   // A private path also waits if this disk has nothing there, because it keeps the group's file away.
-  const isEmptyPlace = ({ local, remote }: Row): boolean => local === null && remote !== null;
+  const isEmptyPlace = ({ path, local, remote }: Row): boolean =>
+    local === null && remote !== null && !existsSync(join(root, path));
   const entries = view
     .waiting()
     .filter(({ path, cause }) => cause !== 'uncovered' || !isEmptyPlace(view.rows.get(path)));

@@ -1,13 +1,13 @@
 // The single lookup of local copies by content hash, across all holders. A holder only knows what it last saw, so
 // whoever receives the bytes still verifies them. Lookups by name, such as what a download may replace, are elsewhere.
 
-import { realpath } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { sep } from 'node:path';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { isLogUnconfirmed } from '../../../codec/service/closed-server.ts';
 import { isErrno, transientError } from '../../base/system/disk-error.ts';
-import { sameFile } from '../../base/system/file-identity.ts';
+import { identityOf, sameFile } from '../../base/system/file-identity.ts';
 import { diskAnswers } from '../../base/system/network-disks.ts';
 import { PieceFile } from '../disk/piece-file.ts';
 import { compareShare, compareUnlessSilent } from '../disk/tree/tree-index.ts';
@@ -68,10 +68,11 @@ export class LocalCopies {
    * @param path without symlinks.
    */
   async isOnlyAt(content: ContentKey, path: string): Promise<boolean> {
+    const file = identityOf(await stat(path, { bigint: true }));
     let isThere = false;
     for (const copy of this.find(content, 'own')) {
       const real = (await diskAnswers(copy.path)) && (await realpath(copy.path).catch(() => null));
-      if (real && `${path}${sep}`.startsWith(`${real}${sep}`)) isThere = true;
+      if (sameFile(copy, file) || (real && `${path}${sep}`.startsWith(`${real}${sep}`))) isThere = true;
       else if (real && !copy.corrupt && (await compareUnlessSilent(copy)) === 'intact') return false;
     }
     return isThere;

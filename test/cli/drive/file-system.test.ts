@@ -1,6 +1,7 @@
 // The drive's file system against a real tracker and daemons, without a kernel.
 import '../../harness/cheap-scrypt.cjs';
 import { randomBytes } from 'node:crypto';
+import { linkSync } from 'node:fs';
 import { mock } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
@@ -90,8 +91,9 @@ test("a member's .git and a false snapshot directory are not shown", async () =>
 });
 
 test('cp, mv and dd are stopped before they overwrite the only source of the file that they read', async () => {
-  await bob.publish('talk', 'the only copy');
   bob.write('backup/talk', 'another text!');
+  linkSync(bob.write('talk', 'the only copy'), bob.path('backup/alias'));
+  await bob.upload('talk');
   const run = (program: string, ...args: string[]): Promise<string> => {
     Object.assign(drive, { program, args });
     return failureOf(drive.read('talk'));
@@ -100,12 +102,16 @@ test('cp, mv and dd are stopped before they overwrite the only source of the fil
     file: await run('cp', 'talk', bob.path('talk')),
     directory: await run('mv', 'talk', bob.path(), '-v'),
     option: await run('cp', '-vt', bob.path(), 'talk'),
+    contents: await run('cp', '-a', 'drive/.', bob.path()),
+    hardLink: await run('cp', 'talk', bob.path('backup/alias')),
     dd: await run('dd', `of=${bob.path('talk')}`, 'if=talk'),
   };
-  safety.equal(outcomes, { file: 'FORBIDDEN', directory: 'FORBIDDEN', option: 'FORBIDDEN', dd: 'FORBIDDEN' });
+  for (const [way, outcome] of Object.entries(outcomes)) safety.is(outcome, 'FORBIDDEN', way);
   safety.is(await drive.files.lookup(ROOT_ID, 'talk', 0).catch(() => null), null, 'mv only looks the file up');
 
   assert.is(await run('cp', 'talk', bob.path('backup')), 'success');
+  assert.is(await run('cp', '-rn', 'drive/.', bob.path()), 'success');
+  assert.is(await run('cp', 'other', bob.path()), 'success');
   assert.is(await run('cmp', 'talk', bob.path('talk')), 'success');
   safety.is((await drive.files.lookup(ROOT_ID, 'talk', 0)).validS, 0, 'the kernel asks about each use of the name');
   await ann.download('talk');
