@@ -17,6 +17,8 @@ export const ATTRIBUTE_STEPS: StepKinds = {
         (other) => other !== me && other.isOnline && world.receiverOf(other)?.mode === 'two-way',
       );
       if (!folder || !author || !world.wasAtRest || !me.isFolderUpToDate) return;
+      // A quota may evict the file itself at any moment, and an absent file has no attributes.
+      if (me.hasQuota) return;
       const path = `${folder.path}/${name}`;
       const authorsPath = `${world.receiverOf(author)!.path}/${name}`;
       const hash = world.disks.at(me.name, path)?.hash;
