@@ -7,6 +7,9 @@ import type { Folder } from '../../harness/folders.ts';
 import { until } from '../../harness/until.ts';
 import type { World } from '../../harness/world.ts';
 
+/** A restore replays the whole log, beside daemons that keep every core busy. Only one that hangs takes this long. */
+const COMMAND_MS_MAX = 600_000;
+
 export class Restores {
   /** The group ignores the files with this ending, by a rule that the next restore loses. */
   ending: string | null = null;
@@ -45,7 +48,7 @@ export class Restores {
 
   async #trackerd(...args: string[]): Promise<void> {
     const program = this.#world.spawn(`mt-trackerd ${args[0]}`, this.#world.bins.trackerd, args);
-    if ((await program.exit()).code !== 0) throw new Error(`mt-trackerd ${args[0]}: ${program.stderr}`);
+    if ((await program.exit(COMMAND_MS_MAX)).code !== 0) throw new Error(`mt-trackerd ${args[0]}: ${program.stderr}`);
   }
 
   /** The owner's daemon may be down, or be killed before it answers. */

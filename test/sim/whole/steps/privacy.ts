@@ -58,7 +58,8 @@ export const PRIVACY_STEPS: StepKinds = {
       const change = (add: string[], remove: string[]) =>
         world.run(world.eve, 'ignore', { ...IN_GROUP, add, remove, local: false });
       if (!(await change(['*.key'], []))) return;
-      for (const name of PEOPLE) await world.run(world.computers.get(name)!, 'wait_for_folder', IN_GROUP, SCAN_MS);
+      const running = PEOPLE.map((name) => world.computers.get(name)!).filter(({ isRunning }) => isRunning);
+      for (const computer of running) await world.run(computer, 'wait_for_folder', IN_GROUP, SCAN_MS);
       await change([], ['*.key']);
       await world.run(me, 'wait_for_folder', IN_GROUP, SCAN_MS);
       await change(['*.key'], []);
