@@ -92,7 +92,11 @@ async function soak(): Promise<void> {
 }
 
 async function heal(): Promise<void> {
-  await until('all trackers are level again', () => faults.isWell(), { timeoutMs: HEAL_MS, everyMs: 100 });
+  try {
+    await until('all trackers are level again', () => faults.isWell(), { timeoutMs: HEAL_MS, everyMs: 100 });
+  } catch (error) {
+    throw new Error(`${error}\nThe trackers report: ${JSON.stringify(await status())}`);
+  }
 }
 
 /** A name that one request alone has used. */
