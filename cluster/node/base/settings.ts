@@ -80,8 +80,11 @@ export const SNAPSHOT_CALL_MS = 30_000;
 export const FROZEN_WAL_BYTES_MIN = 1_024 * MiB;
 /** How large the WAL may grow, as a multiple of the state's size, while the state file is being copied. */
 export const FROZEN_WAL_PER_STATE_BYTE = 8;
-/** Bytes of entries read at once when applying. */
-export const APPLY_BYTES_MAX = 256 * KiB;
+/**
+ * Bytes of entries read at once when applying. Even a slow computer must read them in a fraction of APPLY_MS_MAX,
+ * because the entries that a turn has no time to apply are read again.
+ */
+export const APPLY_BYTES_MAX = 16 * KiB;
 /** After this long, applying goes on in the next turn of the event loop, so that a backlog delays no heartbeat. */
 export const APPLY_MS_MAX = 10;
 

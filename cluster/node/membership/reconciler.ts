@@ -140,7 +140,7 @@ export class Reconciler {
   /** Logs which voters are missing, once there has been no leader for a while. */
   #explainNoLeader(): void {
     const { engine, channels, log } = this.#options;
-    this.#leaderlessPolls = engine.status().leader === null ? this.#leaderlessPolls + 1 : 0;
+    this.#leaderlessPolls = engine.hasLeader ? 0 : this.#leaderlessPolls + 1;
     if (this.#leaderlessPolls === 0) this.#lastLogged = '';
     if (this.#leaderlessPolls < LEADERLESS_POLLS) return;
     const { voters, info } = engine.membership;

@@ -81,6 +81,8 @@ export class Driver {
   #commit: Index;
   /** When to retry a save that failed on a full disk; otherwise null. */
   #saveAgainAtMs: number | null = null;
+  /** When this turn stops applying; null until it has begun to. */
+  #applyUntilMs: number | null = null;
   #appliedAtMs = 0;
   #chore: (() => void) | null = null;
   /** The bytes of the entries applied since the start. */
@@ -262,13 +264,13 @@ export class Driver {
     this.#inputs = [];
     if (collected.length > 0) inputs = inputs.concat(collected);
 
-    const deadlineMs = performance.now() + APPLY_MS_MAX;
+    this.#applyUntilMs = null;
     // Writing and applying produce further inputs, which are stepped in the same turn.
     do {
       const commit = this.#commit;
       inputs = inputs.length > 0 ? this.#carryOut(this.#raft.step(inputs)) : [];
       if (this.#stopped) return;
-      if (this.#file ? this.#apply(deadlineMs) : this.#commit > commit) {
+      if (this.#file ? this.#apply() : this.#commit > commit) {
         inputs.push({ type: 'applied', upTo: this.appliedIndex });
       }
     } while (inputs.length > 0);
@@ -337,8 +339,12 @@ export class Driver {
   }
 
   /** Applies committed entries until the deadline, and at least one in each turn. @returns whether it applied any. */
-  #apply(deadlineMs: number): boolean {
+  #apply(): boolean {
     const before = this.state.index;
+    if (before >= this.#commit) return false;
+    // The time for the turn's write does not count, or a tracker with a slow disk would apply one entry for each write.
+    this.#applyUntilMs ??= performance.now() + APPLY_MS_MAX;
+    const deadlineMs = this.#applyUntilMs;
     while (this.state.index < this.#commit && this.#appliedAtMs <= deadlineMs) {
       for (const entry of this.#raft.entries(this.state.index + 1, this.#commit + 1, APPLY_BYTES_MAX)) {
         this.#applyEntry(entry);

@@ -109,6 +109,11 @@ export class RaftEngine implements Engine, DriverHost {
     return this.#leader === null || this.driver.isDiskFull;
   }
 
+  /** Whether a leader is known. A tracker that is being refilled may not know that leader's number yet. */
+  get hasLeader(): boolean {
+    return this.#leader !== null;
+  }
+
   get isLeader(): boolean {
     return this.#role === 'leader';
   }

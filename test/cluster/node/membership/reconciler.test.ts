@@ -22,13 +22,33 @@ test("one tracker's refusal does not stop the calls to the others, and is logged
       },
     },
   }));
-  const engine = { isLeader: false, status: () => ({ leader: 2 }) };
+  const engine = { isLeader: false, hasLeader: true };
   const options = { engine, channels: { all }, log, clusterId: 'c', founders } as unknown as ReconcilerOptions;
   const reconciler = new Reconciler(options);
   await reconciler.poll();
   await reconciler.poll();
   assert.equal(told, [1, 2, 3, 1, 2, 3]);
   assert.equal(said, ['the data of another cluster is here']);
+});
+
+test('a tracker that is being refilled does not advise a recovery because of the former members in its log', async () => {
+  const said: string[] = [];
+  const log = pino({ level: 'warn' }, { write: (line) => void said.push(line) });
+  const engine = {
+    id: 'new',
+    isLeader: false,
+    hasLeader: true,
+    status: () => ({ leader: null }),
+    membership: { voters: ['former'], info: { former: { number: 1 } } },
+  };
+  const channels = { all: [], byNode: () => undefined, byNumber: () => undefined };
+  const reconciler = new Reconciler({ engine, channels, log } as unknown as ReconcilerOptions);
+  for (let round = 0; round < 10; round++) await reconciler.poll();
+  assert.equal(said, []);
+
+  engine.hasLeader = false;
+  for (let round = 0; round < 10; round++) await reconciler.poll();
+  assert.match(said.join(), 'Nobody can lead');
 });
 
 test.run();
