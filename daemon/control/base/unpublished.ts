@@ -7,6 +7,7 @@ import type { Unpublished } from '../../../codec/tracker/losses.ts';
 import { TIMER_MS_MAX } from '../../../codec/wire/rpc-wire.ts';
 import { unlessAborted } from '../../base/system/unless-aborted.ts';
 import { isOsMetadata, isSame, type Local, type Row } from '../../folder/core/entries.ts';
+import { MESSAGES } from '../../folder/core/messages.ts';
 import type { Engine } from '../../folder/engine/engine.ts';
 
 /** The response fits in a frame even with the longest paths. */
@@ -87,7 +88,9 @@ async function* unpublishedIn({
 }
 
 function isUnpublished(row: Row): boolean {
-  const { local, base, remote, state } = row;
-  if (local === null || UNLISTED_KINDS.includes(local.kind) || state === 'ignored' || isOsMetadata(row)) return false;
+  const { local, base, remote, state, marks } = row;
+  // A file that was saved in a keeper rests as ignored, although nobody has chosen to keep it private.
+  const isIgnored = state === 'ignored' && marks.rule !== MESSAGES.keeperRule;
+  if (local === null || UNLISTED_KINDS.includes(local.kind) || isIgnored || isOsMetadata(row)) return false;
   return !isSame(local, base?.local) && !isSame(local, remote);
 }

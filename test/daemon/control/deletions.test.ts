@@ -171,7 +171,7 @@ test('mt leave_group names a file that waits, and the method refuses without yes
   safety.equal(JSON.parse(stdout).unpublished_files, [{ path, waits: true }]);
 });
 
-test('mt unwatch, mt unkeep and mt logout name a file that was just saved', async () => {
+test('mt unwatch, mt unkeep and mt logout name the files that only this computer has', async () => {
   await newGroup();
   const watched = ann.path(`${group_id}-scans`);
   mkdirSync(watched);
@@ -181,8 +181,12 @@ test('mt unwatch, mt unkeep and mt logout name a file that was just saved', asyn
   // The group has another file of this name, so the watch cannot publish it.
   ann.write(`${group_id}-scans/plan`, 'scan');
   safety.match((await mt(ann, 'unwatch', watched, '--quiet')).stderr, `${group_id}-scans/plan`);
+  ann.write(at('notes/earlier'), 'earlier');
+  const { view } = ann.daemon.context.folders.receiver(group_id)!;
+  await until('the keeper has set it aside', () => view.rows.get('notes/earlier').state === 'ignored');
   ann.write(at('own'), 'own');
-  safety.match((await mt(ann, 'unkeep', group_id, '--yes')).stderr, at('own'));
+  const { stderr } = await mt(ann, 'unkeep', group_id, '--yes');
+  for (const path of ['own', 'notes/earlier']) safety.match(stderr, at(path));
 
   await pause(bob);
   bob.write(at('late'), 'late');
