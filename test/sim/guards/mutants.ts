@@ -741,8 +741,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: "the drive lists only a directory's first page",
     file: 'daemon/control/files/drive.ts',
-    find: 'entryOf(node, revision))), next }',
-    replace: 'entryOf(node, revision))), next: null }',
+    find: 'return { entries, next };',
+    replace: 'return { entries, next: null };',
     test: [DRIVE, 'several pages'],
   },
   {

@@ -7,9 +7,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
+import { canSaveInDrive } from '../../../../codec/system/desktop/fuse.ts';
 import { KEY_BACKUP_ID } from '../../../../codec/system/files/key-backups.ts';
 import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
 import { safety } from '../../../harness/safety.ts';
+import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 import { type LocalMember, LocalTeam } from '../../local-team.ts';
 
@@ -511,17 +513,23 @@ test("no group publishes a directory inside another's folder, or around its watc
   await START.sync(bob, sales, bob.path('empty'));
 });
 
-test("a hidden folder that ends in an ignored directory is not revealed to the outer folder's group", async () => {
-  await sync(bob, lab, bob.path());
-  await ignoreLocally(bob, 'hidden');
-  mkdirSync(bob.path('hidden/sales'), { recursive: true });
-  await bob.call('sync_in_drive', { group_id: sales, path: bob.path('hidden/sales') });
-  bob.write('hidden/sales/offer', 'offer');
-  await settle(bob, sales);
-  await bob.call('unsync', { group_id: sales, yes: true });
-  await settle(bob, lab);
-  safety.equal(await listed(lab), []);
-});
+const WITHOUT_DRIVE = canSaveInDrive() ? null : 'needs Linux, fuse3 and koffi';
+testOrSkip(
+  test,
+  "a hidden folder that ends in an ignored directory is not revealed to the outer folder's group",
+  WITHOUT_DRIVE,
+  async () => {
+    await sync(bob, lab, bob.path());
+    await ignoreLocally(bob, 'hidden');
+    mkdirSync(bob.path('hidden/sales'), { recursive: true });
+    await bob.call('sync_in_drive', { group_id: sales, path: bob.path('hidden/sales') });
+    bob.write('hidden/sales/offer', 'offer');
+    await settle(bob, sales);
+    await bob.call('unsync', { group_id: sales, yes: true });
+    await settle(bob, lab);
+    safety.equal(await listed(lab), []);
+  },
+);
 
 test("another daemon's folder is refused for another group until its marker is deleted", async () => {
   ann.write('Clients/list', 'list');
