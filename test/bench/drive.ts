@@ -25,6 +25,9 @@ const { values } = parseArgs({
     files: { type: 'string', default: '100000' },
   },
 });
+// This process publishes the names itself, and is outside the network in which `--rtt` puts the tracker.
+if (values.rtt !== '0' && values.only.includes('scale')) throw new Error('Run `--only scale` without `--rtt`.');
+
 const MIB = 2 ** 20;
 const HOSTS = { tracker: 1, server: 2, reader: 3 };
 const RANDOM_READS = `import os
