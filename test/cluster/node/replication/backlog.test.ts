@@ -1,29 +1,20 @@
 // How a slow computer applies many committed entries. One real driver on a real database, with a clock that only the
 // disk's work advances.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { pino } from 'pino';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
-import { Channels } from '../../../../cluster/node/transport/channels.ts';
-import { openState } from '../../../../cluster/persistence/load-state.ts';
-import { TrackerDatabase } from '../../../../cluster/persistence/tracker-database.ts';
+import type { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
 import { Raft } from '../../../../cluster/raft/core.ts';
+import { openLoneEngine } from '../lone-engine.ts';
 
-const OWN = '1'.repeat(32);
 const COMMAND_COUNT = 2_000;
 const READ_MS_PER_ENTRY = 0.03;
 const FLUSH_MS = 20;
 
 async function withSlowTracker(body: (engine: RaftEngine, counts: { read: number }) => Promise<void>): Promise<void> {
   using cleanUp = new DisposableStack();
-  const dir = cleanUp.adopt(mkdtempSync(join(tmpdir(), 'mt-backlog-')), (path) => rmSync(path, { recursive: true }));
-  const database = cleanUp.adopt(new TrackerDatabase(dir, 1, OWN), (opened) => opened.close());
-  database.joinCluster('c'.repeat(32), [{ number: 1, incarnation: OWN, host: '127.0.0.1', port: 7_000 }]);
+  const { engine, database } = cleanUp.use(openLoneEngine());
 
   const counts = { read: 0, flushed: 0 };
   // Each entry costs a read, as it does once a backlog has outgrown the core's cache.
@@ -42,22 +33,6 @@ async function withSlowTracker(body: (engine: RaftEngine, counts: { read: number
   const now = mock.method(performance, 'now', () => counts.read * READ_MS_PER_ENTRY + counts.flushed * FLUSH_MS);
   cleanUp.defer(() => now.mock.restore());
 
-  const log = pino({ level: 'silent' });
-  const engine = new RaftEngine({
-    database,
-    stateFile: cleanUp.adopt(openState(database), (opened) => opened.close()),
-    channels: new Channels({ identity: {} as never, key: {} as never, log, hello: () => ({}) as never }, {} as never),
-    log,
-    onRoleChange: () => {},
-    onMembership: () => {},
-    onSnapshotToSend: () => {},
-    onTick: () => {},
-    nowMs: Date.now,
-    onFatal: (error) => {
-      throw error;
-    },
-  });
-  cleanUp.defer(() => engine.stop());
   engine.start();
   await proposeMany(engine, 1);
   await body(engine, counts);

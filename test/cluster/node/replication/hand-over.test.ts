@@ -1,74 +1,23 @@
 // A leader that stops hands over, and stays until its heir leads. One real engine on a real store; the test speaks for
 // the others, so that messages come in an order that processes bring about once in a hundred stops.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { pino } from 'pino';
-import { suite } from 'uvu';
+import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
-import { Channels } from '../../../../cluster/node/transport/channels.ts';
-import { openState } from '../../../../cluster/persistence/load-state.ts';
-import { TrackerDatabase } from '../../../../cluster/persistence/tracker-database.ts';
 import type { Message } from '../../../../cluster/raft/messages.ts';
 import { until } from '../../../harness/until.ts';
+import { OWN, openLoneEngine } from '../lone-engine.ts';
 
-const [OWN, HEIR, THIRD] = ['1', '2', '3'].map((digit) => digit.repeat(32)) as [string, string, string];
+const HEIR = '2'.repeat(32);
+const THIRD = '3'.repeat(32);
 const LONG_MS = 10_000;
 /** Of the event loop: long enough for whatever need not wait. */
 const TURNS = 100;
 
-const test = suite<{ scene: ReturnType<typeof open>; dir: string }>('a planned hand-over');
-test.before.each((context) => {
-  context.dir = mkdtempSync(join(tmpdir(), 'mt-hand-over-'));
-  context.scene = open(context.dir);
-});
-test.after.each(({ dir, scene }) => {
-  scene.engine.stop();
-  scene.store.close();
-  rmSync(dir, { recursive: true });
-});
-
-class RecordingChannels extends Channels {
-  readonly sent: Message[] = [];
-
-  override send(message: Message): void {
-    this.sent.push(message);
-  }
-}
-
-function open(dir: string) {
-  const store = new TrackerDatabase(dir, 1, OWN);
-  const founders = [OWN, HEIR, THIRD].map((incarnation, at) => ({
-    number: at + 1,
-    incarnation,
-    host: '127.0.0.1',
-    port: 7_000 + at,
-  }));
-  store.joinCluster('c'.repeat(32), founders);
-  const log = pino({ level: 'silent' });
-  const channels = new RecordingChannels(
-    { identity: {} as never, key: {} as never, log, hello: () => ({}) as never },
-    {} as never,
-  );
-  const engine = new RaftEngine({
-    database: store,
-    stateFile: openState(store),
-    channels,
-    log,
-    onRoleChange: () => {},
-    onMembership: () => {},
-    onSnapshotToSend: () => {},
-    onTick: () => {},
-    nowMs: Date.now,
-    onFatal: (error) => {
-      throw error;
-    },
-  });
+function open() {
+  const lone = openLoneEngine({ others: [HEIR, THIRD] });
   const said = <T extends Message['type']>(type: T, is: (message: Message & { type: T }) => boolean = () => true) =>
-    until(type, () => channels.sent.find((m): m is Message & { type: T } => m.type === type && is(m as never)));
-  return { store, engine, said };
+    until(type, () => lone.sent.find((m): m is Message & { type: T } => m.type === type && is(m as never)));
+  return { ...lone, said };
 }
 
 const envelope = (from: string, term: number) => ({ from, to: OWN, term });
@@ -90,9 +39,8 @@ async function lead({ engine, said }: ReturnType<typeof open>): Promise<void> {
   await until('it leads', () => engine.status().commitIndex === 1);
 }
 
-test('a leader that hands over waits to vote for the transferee, even after another message of the new term', async ({
-  scene,
-}) => {
+test('a leader that hands over waits to vote for the transferee, even after another message of the new term', async () => {
+  using scene = open();
   const { engine, said } = scene;
   await lead(scene);
   let isOver = false;
