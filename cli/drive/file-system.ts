@@ -89,7 +89,7 @@ export class FileSystem {
       view.kind === 'all' ? new AllGroups(context) : GroupDirectory.root(context, view.groupId, view.revision);
   }
 
-  async lookup(parentId: number, name: string, threadId: number): Promise<Found> {
+  async lookup(parentId: number, name: string): Promise<Found> {
     const parent = this.#nodes.get(parentId);
     const place = this.#placeOf(parent, name);
     const seen = place && (await this.#findInFolder({ parent, name }, place));
@@ -98,8 +98,6 @@ export class FileSystem {
     const directory = this.#treeOf(parent);
     const entry = seen ?? (await directory.find(name));
     if (!entry) throw new CallError('ENOENT');
-    // `mv` deletes its destination after this call, and before it opens the file.
-    if (entry.kind === 'file') await this.#requireNoSelfCopy({ parent, name }, entry, threadId);
     return this.#give(parent, name, entry, seen !== null || directory.isCurrent(entry));
   }
 
@@ -113,6 +111,12 @@ export class FileSystem {
   attributes(nodeId: number): Attributes {
     const node = this.#nodes.get(nodeId);
     return this.#nodes.attributesOf(node, this.#stat(node));
+  }
+
+  /** Answers stat(2). `mv` deletes its destination after this call, and before it opens the file. */
+  async stat(nodeId: number, threadId: number): Promise<Attributes> {
+    await this.#requireNoSelfCopy(this.#nodes.get(nodeId), threadId);
+    return this.attributes(nodeId);
   }
 
   target(nodeId: number): string {
@@ -148,9 +152,7 @@ export class FileSystem {
 
     if (node.entry) {
       const program = this.#options.programs.nameOf(threadId);
-      const { parent, name, entry } = node;
-      if (entry.kind === 'file' && isCopier(program))
-        await this.#requireNoSelfCopy({ parent: parent!, name }, entry, threadId);
+      if (isCopier(program)) await this.#requireNoSelfCopy(node, threadId);
       const source = await this.#readerOf(node, program);
       // A program may have opened the file for writing meanwhile.
       if (node.entry)
@@ -335,9 +337,10 @@ export class FileSystem {
     return new OpenFile(directory, entry, isIndexer(program) ? null : this.#prefetcher);
   }
 
-  async #requireNoSelfCopy({ parent, name }: Named, entry: FileEntry, threadId: number): Promise<void> {
+  async #requireNoSelfCopy({ parent, name, entry }: Node, threadId: number): Promise<void> {
+    if (!parent || entry?.kind !== 'file') return;
     const destination = this.#options.programs.destinationOf(threadId);
-    const directory = this.#treeOf(parent);
+    const directory = destination && this.#treeOf(parent);
     if (!destination || !(directory instanceof GroupDirectory)) return;
     const names = [name];
     for (let level = parent; level.parent; level = level.parent) names.unshift(level.name);
@@ -380,8 +383,7 @@ export class FileSystem {
 
   #give(parent: Node, name: string, seen: Seen, isCurrent = true): Found {
     const attributes = this.#nodes.attributesOf(this.#nodes.give(parent, name, seen), seen);
-    // The kernel must not answer for a file that `mv` could destroy.
-    return { attributes, validS: isCurrent && !hasLocalCopy(seen) ? NAME_VALID_S : 0 };
+    return { attributes, validS: isCurrent ? NAME_VALID_S : 0 };
   }
 
   #register(handle: FileHandle): number {
@@ -416,9 +418,4 @@ export class FileSystem {
     if (!this.#savesIfAny) throw new CallError('EROFS');
     return this.#savesIfAny;
   }
-}
-
-/** Reports whether this is a file of the group that the daemon reads from a folder or a share on this computer. */
-function hasLocalCopy(seen: Seen): boolean {
-  return 'is_here' in seen;
 }

@@ -14,7 +14,11 @@ import { type Attributes, ROOT_ID } from './protocol.ts';
  * would detach the working directories of programs.
  */
 export const NAME_VALID_S = 1;
-const FOREVER_S = 2 ** 31;
+/**
+ * How long the kernel keeps the attributes of a group's entry. It must ask about each stat(2) of a file, because that
+ * is the only call that `mv` makes before it deletes its destination (self-copy.ts).
+ */
+const ATTRIBUTES_VALID_S = { directory: NAME_VALID_S, link: 2 ** 31, file: 0 };
 export const MODES = { directory: 0o040755, link: 0o120777, file: 0o100644, executable: 0o100755 };
 
 /** What a name leads to: an entry of the group, or what a hidden folder has on the disk. */
@@ -119,7 +123,7 @@ export class Nodes {
       return { id, inode, size, mtimeMs, ctimeMs, mode, uid, gid, validS: NAME_VALID_S };
     }
     const { size, changed_at: mtimeMs, kind } = seen;
-    const validS = kind === 'directory' ? NAME_VALID_S : FOREVER_S;
+    const validS = ATTRIBUTES_VALID_S[kind];
     return { id, inode, size, mtimeMs, ctimeMs: mtimeMs, mode: modeOf(seen), uid, gid, validS };
   }
 

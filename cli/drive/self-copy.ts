@@ -12,17 +12,26 @@ import type { GroupDirectory } from './directories.ts';
 
 /** The programs that destroy their destination before they read. rsync and file managers write a new file first. */
 const COPIERS: ReadonlySet<string> = new Set(['cp', 'mv', 'install', 'dd']);
-/** Their options that take a value, or that decide which files are overwritten. */
+/**
+ * Their options that decide which files are overwritten, or that take a value. An abbreviation stands for the first
+ * option that begins with it, so `cp --o` is not taken for `install --owner`.
+ */
 const OPTIONS = {
+  'no-target-directory': { type: 'boolean', short: 'T' },
+  'no-clobber': { type: 'boolean', short: 'n' },
+  force: { type: 'boolean', short: 'f' },
+  interactive: { type: 'boolean', short: 'i' },
+  parents: { type: 'boolean' },
+  'one-file-system': { type: 'boolean' },
+  strip: { type: 'boolean' },
   'target-directory': { type: 'string', short: 't' },
   suffix: { type: 'string', short: 'S' },
   mode: { type: 'string', short: 'm' },
   owner: { type: 'string', short: 'o' },
   group: { type: 'string', short: 'g' },
-  'no-target-directory': { type: 'boolean', short: 'T' },
-  'no-clobber': { type: 'boolean', short: 'n' },
-  force: { type: 'boolean', short: 'f' },
-  interactive: { type: 'boolean', short: 'i' },
+  sparse: { type: 'string' },
+  'no-preserve': { type: 'string' },
+  'strip-program': { type: 'string' },
 } as const;
 
 /** Where a program copies to. */
@@ -40,7 +49,8 @@ export function isCopier(program: string): boolean {
 
 /** Returns the destination in the command line of a program for which `isCopier` holds; null if it overwrites none. */
 export function destinationOf(program: string, { text, directory }: CommandLine): Destination | null {
-  const { values, positionals } = parseArgs({ args: text.split('\0').slice(1, -1), options: OPTIONS, strict: false });
+  const args = text.split('\0').slice(1, -1).map(withFullOptionName);
+  const { values, positionals } = parseArgs({ args, options: OPTIONS, strict: false });
   if ((values['no-clobber'] || values.update === 'none') && !values.force && !values.interactive) return null;
 
   const typed =
@@ -52,6 +62,14 @@ export function destinationOf(program: string, { text, directory }: CommandLine)
   const names = new Set(positionals.map((source) => basename(source)));
   const copiesContents = values['no-target-directory'] || values.parents || names.has('.') || names.has('..');
   return { program, path: resolve(directory, typed), names: copiesContents ? null : names };
+}
+
+/** Expands an abbreviation, such as `--target=DIR`, which GNU's programs accept and `parseArgs` does not. */
+function withFullOptionName(argument: string): string {
+  return argument.replace(/^--([^=]+)/, (typed, start: string) => {
+    const name = Object.keys(OPTIONS).find((option) => option.startsWith(start));
+    return name ? `--${name}` : typed;
+  });
 }
 
 /**

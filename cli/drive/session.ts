@@ -81,9 +81,9 @@ export class Session {
       case 'INIT':
         return fuse.encodeInit(request);
       case 'LOOKUP':
-        return fuse.encodeEntry(await files.lookup(nodeId, request.name, request.threadId));
+        return fuse.encodeEntry(await files.lookup(nodeId, request.name));
       case 'GETATTR':
-        return fuse.encodeAttributes(files.attributes(nodeId));
+        return fuse.encodeAttributes(await files.stat(nodeId, request.threadId));
       case 'READLINK':
         return Buffer.from(files.target(nodeId));
       case 'OPEN':

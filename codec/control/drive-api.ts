@@ -29,8 +29,6 @@ const fileEntrySchema = v.strictObject({
   source: v.nullable(v.string()),
   /** The revision that was listed. */
   revision: countSchema,
-  /** A folder or a share on this computer had its content when it was listed. */
-  is_here: v.optional(v.literal(true)),
 });
 export type FileEntry = v.InferOutput<typeof fileEntrySchema>;
 

@@ -45,8 +45,7 @@ export class DirectDrive {
 
   async stat(path: string): Promise<Attributes> {
     let attributes = this.files.attributes(ROOT_ID);
-    for (const name of path.split('/').filter(Boolean))
-      ({ attributes } = await this.files.lookup(attributes.id, name, ++this.#lastThread));
+    for (const name of path.split('/').filter(Boolean)) ({ attributes } = await this.files.lookup(attributes.id, name));
     return attributes;
   }
 
@@ -150,7 +149,7 @@ export class DirectDrive {
     if (!isDirectory(parent)) throw new CallError('ENOTDIR');
     const at = { nodeId: parent.id, name: leafName(path) };
     try {
-      return { at, found: (await this.files.lookup(at.nodeId, at.name, ++this.#lastThread)).attributes };
+      return { at, found: (await this.files.lookup(at.nodeId, at.name)).attributes };
     } catch (error) {
       if (error instanceof CallError && error.errno === 'ENOENT') return { at, found: null };
       throw error;

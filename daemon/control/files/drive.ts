@@ -38,10 +38,7 @@ export function driveHandlers(context: DriveContext): ControlHandlers<keyof type
         const leadsOutside = row.kind === 'link' && !isInsideSymlink(row.path, row.target!);
         if (leadsOutside || fixedRuleOf(row.path) !== null) hidden.add(row.path);
       });
-      const isHere = (hash: string): boolean =>
-        copies.has({ groupId: group_id, manifestHash: Buffer.from(hash, 'hex') }, 'own');
-      const entries = nodes.flatMap((node) => (hidden.has(node.path) ? [] : entryOf(node, revision, isHere)));
-      return { entries, next };
+      return { entries: nodes.flatMap((node) => (hidden.has(node.path) ? [] : entryOf(node, revision))), next };
     },
 
     is_only_source: async ({ group_id, file_name, hash, path, ...rest }, { signal }) => {
@@ -79,7 +76,7 @@ export function driveHandlers(context: DriveContext): ControlHandlers<keyof type
   };
 }
 
-function entryOf(node: ExactNode, revision: number, isHere: (hash: string) => boolean): DriveEntry {
+function entryOf(node: ExactNode, revision: number): DriveEntry {
   const { path, changed_at } = node;
   const name = leafName(path);
   if (node.kind === 'directory') return { name, changed_at, size: 0, kind: 'directory' };
@@ -88,8 +85,7 @@ function entryOf(node: ExactNode, revision: number, isHere: (hash: string) => bo
   }
   const { size, executable, hash, offset, thinned, file_name } = node;
   const source = file_name === fileNameOfPath(path) ? null : file_name;
-  const entry = { name, changed_at, size, kind: 'file', executable, hash, offset, thinned, source, revision } as const;
-  return isHere(hash) ? { ...entry, is_here: true } : entry;
+  return { name, changed_at, size, kind: 'file', executable, hash, offset, thinned, source, revision };
 }
 
 /** Emits a group's revision, and then its changes. It returns if they cannot be continued. */

@@ -7,7 +7,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
-import { ROOT_ID } from '../../../cli/drive/protocol.ts';
 import { WebDavTree } from '../../../cli/drive/webdav-tree.ts';
 import { RemoteTree } from '../../../cli/read/remote-tree.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
@@ -103,17 +102,21 @@ test('cp, mv and dd are stopped before they overwrite the only source of the fil
     directory: await run('mv', 'talk', bob.path(), '-v'),
     option: await run('cp', '-vt', bob.path(), 'talk'),
     contents: await run('cp', '-a', 'drive/.', bob.path()),
+    abbreviation: await run('cp', '-r', '--no-target', 'drive', bob.path()),
+    abbreviatedValue: await run('cp', `--target=${bob.path()}`, 'talk'),
+    lastValue: await run('cp', 'talk', bob.path(), '--sparse', 'always'),
     hardLink: await run('cp', 'talk', bob.path('backup/alias')),
     dd: await run('dd', `of=${bob.path('talk')}`, 'if=talk'),
   };
   for (const [way, outcome] of Object.entries(outcomes)) safety.is(outcome, 'FORBIDDEN', way);
-  safety.is(await drive.files.lookup(ROOT_ID, 'talk', 0).catch(() => null), null, 'mv only looks the file up');
+  const { id, validS } = await drive.stat('talk');
+  safety.is(await failureOf(drive.files.stat(id, 0)), 'FORBIDDEN', 'mv only asks for the attributes');
+  safety.is(validS, 0, 'the kernel passes on each request for them');
 
   assert.is(await run('cp', 'talk', bob.path('backup')), 'success');
   assert.is(await run('cp', '-rn', 'drive/.', bob.path()), 'success');
   assert.is(await run('cp', 'other', bob.path()), 'success');
   assert.is(await run('cmp', 'talk', bob.path('talk')), 'success');
-  safety.is((await drive.files.lookup(ROOT_ID, 'talk', 0)).validS, 0, 'the kernel asks about each use of the name');
   await ann.download('talk');
   await until('Ann is a source', async () => (await run('cp', 'talk', bob.path())) === 'success');
 });

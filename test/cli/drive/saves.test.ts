@@ -219,13 +219,13 @@ check('no call leaves the hidden folder through a directory that was replaced wi
   await drive.makeDirectory(at('work'));
   // A program's working directory keeps its inode, and the kernel has just found a name in it free.
   const { id } = await drive.stat(at('work'));
-  assert.is(await failureOf(drive.files.lookup(id, 'new', 0)), 'ENOENT');
+  assert.is(await failureOf(drive.files.lookup(id, 'new')), 'ENOENT');
 
   fs.rmdirSync(bob.path('work'));
   fs.symlinkSync(outside, bob.path('work'));
   await failureOf(drive.files.create({ nodeId: id, name: 'new' }, { mode: 0o644, flags: fs.constants.O_WRONLY }));
   safety.equal(fs.readdirSync(outside), ['own']);
-  safety.is(await failureOf(drive.files.lookup(id, 'own', 0)), 'ENOENT');
+  safety.is(await failureOf(drive.files.lookup(id, 'own')), 'ENOENT');
 });
 
 check('a folder that moves into the drive keeps its files, and stops fetching the others', async () => {
@@ -348,7 +348,7 @@ check('a new file costs one call to the daemon', async () => {
   await start({ plan: 'one' });
   const { id } = await drive.stat(group_id);
   drive.calls.length = 0;
-  assert.is(await failureOf(drive.files.lookup(id, 'new', 0)), 'ENOENT');
+  assert.is(await failureOf(drive.files.lookup(id, 'new')), 'ENOENT');
   await drive.files.create({ nodeId: id, name: 'new' }, { mode: 0o644, flags: fs.constants.O_WRONLY });
   assert.equal(drive.calls, ['find_in_drive']);
 });
@@ -366,9 +366,8 @@ check('reading a group without a hidden folder costs one more call a second, and
   assert.ok(countOf('find_in_drive') <= seconds, `${countOf('find_in_drive')} calls in ${seconds} s`);
   assert.is(countOf('list_drive'), 2);
 
-  const { id, validS } = await drive.stat(at('raw/0'));
-  const { keepsCache } = await drive.files.open(id, 1);
-  assert.equal({ keepsCache, validS }, { keepsCache: true, validS: 2 ** 31 });
+  const { id } = await drive.stat(at('raw/0'));
+  assert.ok((await drive.files.open(id, 1)).keepsCache);
 });
 
 check('the guard holds the removal of a large absent directory, and undoing it fetches nothing', async () => {

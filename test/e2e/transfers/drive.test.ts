@@ -128,7 +128,14 @@ runSideBySide('the drive', [
       const files = { top: a.file('top', 3 * MIB), 'docs/plan': a.file('docs/plan', 3 * MIB) };
       await (await a.sync()).ok('wait');
       await inDrive(scene, scene.ann, async (root) => {
-        const copies = ['cp top "$to"', 'cp -a . "$to"', 'cp -r docs "$to"', 'mv t* "$to"', 'install top "$to"'];
+        const copies = [
+          'cp top "$to"',
+          'cp -a . "$to"',
+          'cp -r docs "$to"',
+          'cp --parent docs/plan "$to"',
+          'mv t* "$to"',
+          'install top "$to"',
+        ];
         for (const copy of copies) {
           const output = await sh(scene, root, `to='${a.root}'; ls -l; ${copy} 2>&1 || true`);
           for (const [path, { sha1 }] of Object.entries(files))
