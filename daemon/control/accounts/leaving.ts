@@ -56,7 +56,7 @@ export function leavingHandlers(context: ControlContext): ControlHandlers<keyof 
   ) => {
     const wait = callOptions(rest);
     const receivers = await receiversOf(group_id);
-    const unpublished = await findUnpublished(receivers, { ...wait, signal });
+    const unpublished = await findUnpublished(receivers, folders.all, { ...wait, signal });
     if (signal.aborted) throw new MtError('CANCELLED', 'The folder was not stopped');
     // Without a folder, `end` fails with a better error.
     if (!yes && receivers.length > 0) requireNoLoss({ ...unpublished, ...(await ofThisComputer(group_id, wait)) });
@@ -83,14 +83,14 @@ export function leavingHandlers(context: ControlContext): ControlHandlers<keyof 
       // Without a folder there is nothing to stop, and the command that follows says so.
       const receivers = await receiversOf(params.group_id);
       if (receivers.length === 0) return { only_copies: [] };
-      const unpublished = await findUnpublished(receivers, wait);
+      const unpublished = await findUnpublished(receivers, folders.all, wait);
       return { ...unpublished, ...(await ofThisComputer(params.group_id, wait)) };
     },
     list_unpublished: async ({ group_id, path, timeout_ms }, { signal }) => {
       const named = (await folders.active()).filter(
         ({ record }) => (group_id ?? record.groupId) === record.groupId && (path ?? record.path) === record.path,
       );
-      return await findUnpublished(named, { signal, timeoutMs: timeout_ms });
+      return await findUnpublished(named, folders.all, { signal, timeoutMs: timeout_ms });
     },
     unsync: (params, { signal }) => endReceiver(params, signal, () => modes.unsync(params.group_id)),
     unkeep: async (params, { signal }) => {
@@ -111,7 +111,7 @@ export function membershipHandlers(
     signal: AbortSignal,
   ): Promise<Unpublished> => {
     const active = groupIds.flatMap((id) => folders?.of(id) ?? []).filter(({ record }) => record.isActive);
-    return findUnpublished(active, { ...wait, signal });
+    return findUnpublished(active, folders?.all ?? [], { ...wait, signal });
   };
   /** Previews the user's own departure, which also ends the folders of the groups that they leave with this one. */
   const ownDeparture = async (leavers: Leavers, wait: CallSettings, signal: AbortSignal) => {

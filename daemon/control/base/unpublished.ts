@@ -22,9 +22,11 @@ const UNLISTED_KINDS: readonly Local['kind'][] = ['directory', 'ignored', 'speci
 /**
  * Scans these folders, also paused ones, and returns their unpublished and waiting files. Call it before they end,
  * because an ended folder notices no new file. A folder whose scan exceeds the timeout is reported as unscanned.
+ * @param running all folders of this daemon.
  */
 export async function findUnpublished(
   folders: readonly { readonly engine: Engine }[],
+  running: readonly { readonly engine: Engine }[],
   { signal, timeoutMs = SCAN_MS_DEFAULT }: { readonly signal: AbortSignal; readonly timeoutMs?: number | undefined },
 ): Promise<Unpublished> {
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(Math.min(timeoutMs, TIMER_MS_MAX))]);
@@ -36,7 +38,9 @@ export async function findUnpublished(
   for (const [index, { engine }] of folders.entries()) {
     const root = engine.record.path;
     if (!isScanned[index]) unscanned.add(root);
-    for await (const { path, waits } of unpublishedIn(engine)) waitsByPath.set(join(root, path), waits);
+    const keepers = running.flatMap(({ engine: other }) => (isFellowKeeper(engine, other) ? other : []));
+    for await (const { path, waits } of unpublishedIn(engine, keepers, isScanned[index]!))
+      waitsByPath.set(join(root, path), waits);
   }
 
   const files = waitsByPath
@@ -65,32 +69,46 @@ async function scan(engine: Engine, signal: AbortSignal): Promise<boolean> {
   return false;
 }
 
-async function* unpublishedIn({
-  view,
-  signal,
-  record: { path: root },
-}: Engine): AsyncGenerator<{ path: string; waits: boolean }> {
+/** Reports whether another group's keeper has the same directory. */
+function isFellowKeeper({ record }: Engine, { record: other }: Engine): boolean {
+  return other.id !== record.id && other.path === record.path && other.mode === 'receive' && other.isActive;
+}
+
+/** @param keepers the other keepers of its directory, whose files it sees too. */
+async function* unpublishedIn(
+  { view, signal, record: { path: root } }: Engine,
+  keepers: readonly Engine[],
+  isScanned: boolean,
+): AsyncGenerator<{ path: string; waits: boolean }> {
   if (signal.aborted) return;
-  // A private path also waits if this disk has nothing there, because it keeps the group's file away.
+  // A private path also waits if this disk has nothing there, because it keeps the group's file away. A disk that the
+  // scan could not read is not asked, since it may hang.
   const isEmptyPlace = ({ path, local, remote }: Row): boolean =>
-    local === null && remote !== null && !existsSync(join(root, path));
+    isScanned && local === null && remote !== null && !existsSync(join(root, path));
   const entries = view
     .waiting()
     .filter(({ path, cause }) => cause !== 'uncovered' || !isEmptyPlace(view.rows.get(path)));
   const waiting = new Set(entries.map(({ path }) => path));
   for (const path of waiting) yield { path, waits: true };
 
+  const isOfKeeper = ({ path, local }: Row): boolean =>
+    keepers.some((other) => isListed(local, other.view.rows.get(path)));
   for (const row of view.rows.below('')) {
-    if (isUnpublished(row) && !waiting.has(row.path)) yield { path: row.path, waits: false };
+    if (isUnpublished(row) && !waiting.has(row.path) && !isOfKeeper(row)) yield { path: row.path, waits: false };
     if (view.clock.isSliceOver()) await view.clock.pause();
     if (signal.aborted) return;
   }
 }
 
 function isUnpublished(row: Row): boolean {
-  const { local, base, remote, state, marks } = row;
+  const { local, state, marks } = row;
   // A file that was saved in a keeper rests as ignored, although nobody has chosen to keep it private.
   const isIgnored = state === 'ignored' && marks.rule !== MESSAGES.keeperRule;
   if (local === null || UNLISTED_KINDS.includes(local.kind) || isIgnored || isOsMetadata(row)) return false;
-  return !isSame(local, base?.local) && !isSame(local, remote);
+  return !isListed(local, row);
+}
+
+/** Reports whether the row's group has, or has had, this entry at the row's path. */
+function isListed(local: Local | null, { base, remote }: Row): boolean {
+  return isSame(local, base?.local) || isSame(local, remote);
 }

@@ -61,7 +61,7 @@ export function watchHandlers(context: ControlContext): ControlHandlers<Methods>
     unwatch: async ({ path, group_id, timeout_ms }, { signal }) => {
       await folders.active();
       const publishers = await modes.publishersOf(path, group_id);
-      const unpublished = await findUnpublished(publishers, { signal, timeoutMs: timeout_ms });
+      const unpublished = await findUnpublished(publishers, folders.all, { signal, timeoutMs: timeout_ms });
       const ended = await modes.unwatch(path, group_id);
       return { path, group_ids: ended.map(({ record }) => record.groupId), ...unpublished };
     },

@@ -41,15 +41,15 @@ const settle = (who = bob) => who.call('wait_for_folder', { group_id, everyone: 
 const sync = (who: LocalMember) => who.call('sync', { group_id, path: who.path(at()) });
 const pause = (who: LocalMember) => who.call('sync', { group_id, path: null, paused: true });
 
-/** Creates Ann's team group, in which Bob syncs `plan`. */
-async function newGroup({ isStored = false } = {}): Promise<void> {
+/** Creates Ann's team group, in which Bob syncs one file. */
+async function newGroup({ isStored = false, name = 'plan' } = {}): Promise<void> {
   group_id = `lab-${++groupCount}`;
   await ann.call('create_group', { group_id, team: true, ...(!isStored && { store: false }) });
   await ann.call('add_member', { group_id, user_id: 'bob', role: 'member' });
   mkdirSync(ann.path(at()), { recursive: true });
-  bob.write(at('plan'), 'first');
+  bob.write(at(name), 'first');
   await sync(bob);
-  if (isStored) await until('it is stored', () => existsSync(storedAt('plan')));
+  if (isStored) await until('it is stored', () => existsSync(storedAt(name)));
   await settle();
 }
 
@@ -154,6 +154,11 @@ test('a departure does not name a waiting path at which only the group has a fil
   renameSync(ann.path(at('site')), ann.path(at('web')));
   await until('it waits', () => bob.daemon.context.folders.receiver(group_id)!.view.waiting().length > 0);
   assert.equal(await bob.call('list_unpublished', { group_id, path: null }), {});
+
+  // A disk that hangs is not asked whether the path is empty.
+  bob.daemon.context.folders.receiver(group_id)!.engine.rescan = () => new Promise(() => {});
+  assert.is((await bob.call('list_unpublished', { group_id, path: null, timeout_ms: 50 })).unpublished_count, 1);
+  await bob.call('unsync', { group_id, timeout_ms: 50, yes: true });
 });
 
 test('mt leave_group names a file that waits, and the method refuses without yes', async () => {
@@ -192,6 +197,18 @@ test('mt unwatch, mt unkeep and mt logout name the files that only this computer
   bob.write(at('late'), 'late');
   safety.match((await mt(bob, 'logout')).stderr, at('late'));
   await bob.login();
+});
+
+test("a keeper does not name the files of another group's keeper in the same directory", async () => {
+  const path = ann.path('kept-together');
+  for (const name of ['first', 'second']) {
+    await newGroup({ name });
+    await ann.call('keep', { group_id, path });
+    await settle(ann);
+  }
+  const own = ann.write('kept-together/own', 'own');
+  const { unpublished_files } = await ann.call('unkeep', { group_id, yes: true });
+  safety.equal(unpublished_files, [{ path: own, waits: false }]);
 });
 
 test('a rewind fails if nobody has the earlier content, or if it skips a later change', async () => {
