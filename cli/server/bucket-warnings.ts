@@ -26,7 +26,7 @@ export function bucketWarnings(bucket: BucketStatus | null): ServerWarning[] {
   for (const version of bucket.unreadable) warnings.push({ code: 'BUCKET_DAMAGED', message: unreadableText(version) });
   // Otherwise an earlier warning has the cause.
   if (pending > 0 && problem === null && is_owner !== false) {
-    const message = `The bucket does not have all files yet: ${pending} to go. They arrive while a computer that has them is online.`;
+    const message = `The bucket is not up to date yet: ${plural(pending, 'change')} to go. A file arrives while a computer that has it is online.`;
     warnings.push({ code: 'NOT_STORED', message, is_passing: true, ...(is_uploading && { is_progressing: true }) });
   }
   if (unlisted > 0) {
