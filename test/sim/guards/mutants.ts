@@ -741,8 +741,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: "the drive lists only a directory's first page",
     file: 'daemon/control/files/drive.ts',
-    find: 'return { entries, next };',
-    replace: 'return { entries, next: null };',
+    find: 'entryOf(node, revision))), next };',
+    replace: 'entryOf(node, revision))), next: null };',
     test: [DRIVE, 'several pages'],
   },
   {
@@ -785,6 +785,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     file: 'cli/drive/self-copy.ts',
     find: 'if (!is_only_source) continue;',
     replace: 'continue;',
+    test: ['cli/drive/file-system', 'cp, mv and dd are stopped'],
+  },
+  {
+    name: 'the kernel answers the stat of mv from its cache',
+    file: 'cli/drive/nodes.ts',
+    find: 'file: 0 }',
+    replace: 'file: 1 }',
     test: ['cli/drive/file-system', 'cp, mv and dd are stopped'],
   },
   {
