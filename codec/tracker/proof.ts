@@ -51,7 +51,7 @@ export const proofReads = {
       index: countSchema,
       /** For each content, how many other daemons are listed with a complete copy, online or not. */
       copies: v.array(countSchema),
-      /** The same without missing folders and write-back mounts. */
+      /** How many of those count as copies (counted-copies.ts). */
       counted: v.optional(v.array(countSchema)),
       /** For each content, the name of a snapshot that has it. */
       snapshots: v.optional(v.array(v.nullable(v.string()))),

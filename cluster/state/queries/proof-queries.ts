@@ -10,7 +10,7 @@ import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { editsInPlace, isWatching, mayConfirm, mayConfirmForDownload, snapshotWith } from '../tree/confirmers.ts';
 import { otherHolders } from '../tree/holding.ts';
-import { isCounted } from './counted-copies.ts';
+import { countedHolders } from './counted-copies.ts';
 import { type GroupParams, peerInfo, requireMemberIn } from './queries.ts';
 
 interface Confirmer {
@@ -70,7 +70,7 @@ export function locateHolders(
   return {
     index: state.index,
     copies: standings.map(({ holders }) => holders.size),
-    counted: standings.map(({ holders }) => [...holders.keys()].filter((holder) => isCounted(holder, group)).length),
+    counted: standings.map(({ holders }) => countedHolders([...holders.keys()], group).length),
     snapshots: standings.map(({ snapshot }) => snapshot),
     holders: best.slice(0, CONFIRMERS_MAX).map(({ file, ...holder }) => {
       return { ...holder, file_name: file.name, manifest_hash: fromHex(file.content.manifestHash) };

@@ -9,7 +9,7 @@ import type { State } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
 import { flatPrefixAt, stateOfSpan } from '../tree/path-history.ts';
-import { isCounted } from './counted-copies.ts';
+import { countedHolders } from './counted-copies.ts';
 import { sourceOf } from './timeline-queries.ts';
 
 /** The most files written after a snapshot that one call subtracts, at about 1 µs each. */
@@ -30,7 +30,7 @@ export class CopyCount {
   }
 
   get copies(): number {
-    return this.#holders?.filter((holder) => isCounted(holder, this.#group)).length ?? 0;
+    return countedHolders(this.#holders ?? [], this.#group).length;
   }
 
   add(sharers: SharerSet | undefined, fileCount = 1): void {

@@ -118,7 +118,7 @@ export class FreeOperation {
       const params = { group_id: this.#engine.record.groupId, hashes };
       const holders = await client.read('locate_holders', params, { signal, timeoutMs }).catch(nullOn());
       if (!holders) return null;
-      single.push(...batch.filter((_, index) => holders.copies[index] === 1));
+      single.push(...batch.filter((_, index) => holders.counted?.[index] === 1));
     }
     return { files: single.length, size: single.reduce((sum, { size }) => sum + size, 0) };
   }

@@ -23,11 +23,12 @@ export function logPortsOf({ cluster }: LocalTeam): LogPorts {
 /**
  * Starts and logs in a store, which the test closes. Another `name` is another server, with an empty disk.
  * @param access null for a store without a bucket.
+ * @param beside the fingerprint of a daemon on the same computer.
  */
 export async function startBucketStore(
   team: LocalTeam,
   access: BucketAccess | null,
-  { name = 'store', cacheSize = 2 ** 30 } = {},
+  { name = 'store', cacheSize = 2 ** 30, beside = '' } = {},
 ): Promise<LocalMember> {
   const dataDir = join(team.dir, `${name}-data`);
   const flags = ['127.0.0.1:0', join(team.dir, 'trackers.txt'), '--data-dir', dataDir, '--socket', join(dataDir, 's')];
@@ -39,7 +40,7 @@ export async function startBucketStore(
 
   const invitation = generateInvitation();
   const payload = { invitation_id: invitation.id, secret_hash: hashInvitationSecret(invitation), life_ms: HOUR_MS };
-  await team.cluster.administer({ type: 'store_code', payload });
+  await team.cluster.administer({ type: 'store_code', payload: { ...payload, ...(beside && { beside }) } });
   const fingerprint = await until(
     'it knows the cluster',
     async () => (await store.call('status', {})).cluster_keys?.[0],
