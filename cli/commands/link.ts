@@ -210,7 +210,9 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     if (terms.mode !== 'upload') this.#disclose(group_id, link);
     this.note(`To end it sooner: mt link ${group_id} --revoke ${link.link_id}`);
     if (terms.mode === 'fixed' && terms.life_ms > VERSION_RETENTION_MS) {
-      this.warning('a file that is changed leaves this link 30 days later. --newest follows changes.');
+      this.warning(
+        'if a file is changed, this link shows its old version for only 30 more days. --newest follows changes.',
+      );
     }
   }
 
@@ -302,7 +304,8 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     this.done({ group_id, link_id, expires_at }, `The link ${link_id} now lasts until ${formatTime(expires_at)}.`);
     if (link.state === 'suspended')
       this.warning(`it is still suspended. To resume it: mt link ${group_id} --resume ${link_id}`);
-    if (!link.newest && !link.upload) this.note('A file that is changed leaves this link 30 days later.');
+    if (!link.newest && !link.upload)
+      this.note('If a file is changed, this link shows its old version for only 30 more days.');
   }
 
   async #resume(group_id: string, link_id: string, isConfirmed: boolean): Promise<void> {

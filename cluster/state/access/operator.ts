@@ -46,6 +46,14 @@ export function requireOperator(state: State, actor: Actor): Session {
   const session = requireOperatorRole(state, actor);
   const { user } = session.daemon;
   if (hasOperatorAuthenticator(state, user)) return session;
+  // A session that the cluster key has vouched for needs no further login code.
+  const advice = session.proof.isByClusterKey
+    ? withCommand('Set one up here: ', 'mt second_factor on')
+    : withCommand(
+        'Run this on the server: ',
+        `mt trackerd users operator ${user.id}`,
+        '. Log out here, log in with the code that it prints, and then set up the app: mt second_factor on',
+      );
   throw new MtError(
     'FORBIDDEN',
     withCause(
@@ -53,11 +61,7 @@ export function requireOperator(state: State, actor: Actor): Session {
       'operator_needs_app',
       { user: user.id },
     ),
-    withCommand(
-      'Run this on the server: ',
-      `mt trackerd users operator ${user.id}`,
-      '. Log out here, log in with the code that it prints, and then set up the app: mt second_factor on',
-    ),
+    advice,
   );
 }
 

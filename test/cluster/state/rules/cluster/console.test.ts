@@ -288,6 +288,10 @@ test("an app counts in a browser from the key's login code, also after a change 
   ok(firm.as(first, 'change_password', { ...password, login_code: codeOf('renewal') }));
   firm.reload();
   const second = firm.logInWith('dan', 'gateway', { login_code: codeOf('renewal'), browser: browser('second') });
+  const adviceTo = (actor: Actor) =>
+    firm.read('operator_people', {}, actor).catch((error: { command: string }) => error.command);
+  assert.is(await adviceTo(firm.actor('dan')), 'mt trackerd users operator dan');
+  assert.is(await adviceTo(second), 'mt second_factor on');
   ok(firm.turnOn('dan', 'second', second.session!));
   assert.equal(await firm.read('operator_role', {}, second), { operator: true, app: true });
 });
