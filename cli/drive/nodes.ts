@@ -1,7 +1,7 @@
 // The inodes that the kernel knows, as a tree. It does no I/O.
 //
 // A node is a directory, a file of a hidden folder, or one version of a group's file. A version never changes, so the
-// kernel may keep its attributes and pages, and an open file keeps its version. Only names expire.
+// kernel may keep its pages, and an open file keeps its version.
 import { hash } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { CallError } from './call-error.ts';

@@ -38,7 +38,7 @@ export const OPCODES = {
 } as const;
 
 /** The requests whose body is not needed. */
-const WITHOUT_BODY = ['GETATTR', 'READLINK', 'OPENDIR', 'STATFS', 'FSYNCDIR', 'MKNOD', 'LINK'] as const;
+const WITHOUT_BODY = ['READLINK', 'OPENDIR', 'STATFS', 'FSYNCDIR', 'MKNOD', 'LINK'] as const;
 
 export const ERRNO = {
   EPERM: 1,
@@ -149,6 +149,7 @@ type Operation =
   | { readonly op: 'LOOKUP' | 'UNLINK' | 'RMDIR'; readonly name: string }
   | { readonly op: 'FORGET'; readonly nodes: readonly { id: number; count: number }[] }
   | { readonly op: 'READ' | 'READDIRPLUS'; readonly handle: number; readonly offset: number; readonly size: number }
+  | { readonly op: 'GETATTR'; readonly isOfOpenFile: boolean }
   | { readonly op: 'RELEASE'; readonly handle: number }
   | { readonly op: 'INTERRUPT'; readonly interrupted: number };
 
@@ -173,6 +174,8 @@ function decodeOperation(opcode: number, nodeId: number, body: Buffer): Operatio
       return { op: 'INIT', readAheadMax: u32(body, 8), features: u32(body, 12) };
     case OPCODES.LOOKUP:
       return { op: 'LOOKUP', name: namesIn(body, 0, 1)[0]! };
+    case OPCODES.GETATTR: // 0 flags, of which 1 is FUSE_GETATTR_FH
+      return { op: 'GETATTR', isOfOpenFile: (u32(body, 0) & 1) !== 0 };
     case OPCODES.OPEN: // 0 flags
       return { op: 'OPEN', flags: u32(body, 0) };
     case OPCODES.ACCESS: // 0 mask

@@ -83,6 +83,8 @@ export class Session {
       case 'LOOKUP':
         return fuse.encodeEntry(await files.lookup(nodeId, request.name));
       case 'GETATTR':
+        // The kernel also asks when a read reaches the end of a file, whose opening has been checked already.
+        if (request.isOfOpenFile) return fuse.encodeAttributes(files.attributes(nodeId));
         return fuse.encodeAttributes(await files.stat(nodeId, request.threadId));
       case 'READLINK':
         return Buffer.from(files.target(nodeId));

@@ -42,7 +42,7 @@ int main(void) {
   REQUEST(RELEASE, struct fuse_release_in, {.fh = 9})
   REQUEST(RELEASEDIR, struct fuse_release_in, {.fh = 9})
   REQUEST(INTERRUPT, struct fuse_interrupt_in, {.unique = 6})
-  REQUEST(GETATTR, struct fuse_getattr_in, {0})
+  REQUEST(GETATTR, struct fuse_getattr_in, {.getattr_flags = FUSE_GETATTR_FH})
   REQUEST(READLINK, int, 0)
   REQUEST(OPEN, struct fuse_open_in, {.flags = 01001})
   REQUEST(ACCESS, struct fuse_access_in, {.mask = 2})

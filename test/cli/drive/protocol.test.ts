@@ -42,7 +42,7 @@ testOrSkip(test, 'every request is parsed as fuse.h lays it out', skip, () => {
     RELEASE: { handle: 9 },
     RELEASEDIR: { op: 'RELEASE', handle: 9 },
     INTERRUPT: { interrupted: 6 },
-    GETATTR: {},
+    GETATTR: { isOfOpenFile: true },
     READLINK: {},
     OPEN: { flags: 0o1001 },
     ACCESS: { mask: 2 },
