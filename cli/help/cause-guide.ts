@@ -95,7 +95,7 @@ const OF_ERRORS: Record<keyof typeof ERROR_CAUSES, Entry> = {
   password_expired: ['The password that you were given has expired', 'Ask whoever runs the server for a new one'],
   login_code_needed: ['The server requires a second factor, and the account has no authenticator app', 'Run `mt login_code` where you are logged in, or ask an operator for a code'],
   ask_for_login_code: ['The login code was used, has expired, or is for another account', 'Make a new one with `mt login_code`, or ask an operator'],
-  operator_needs_app: ["An operator needs an authenticator app that was set up with the server's login code", 'Run `mt trackerd users operator <user>` on the server, log in with its code, then run `mt second_factor on`'],
+  operator_needs_app: ["An operator needs an authenticator app that was set up with the server's login code", 'Run `mt trackerd users operator <user>` on the server, log in with its code, then run `mt second_factor on`. After such a login, the last command is enough'],
   not_admitted: ['The provider refused the sign-on, or the ID token lacks the claim that `--require` names', "Use your firm's account, or ask whoever runs the server"],
   sign_on_again: ['The account has lapsed, a new account needs a sign-on, or the last sign-on is too old for this', "Sign on at the server's page"],
   provider_down: ["The provider does not answer, or refuses the server's client", 'Try again later. On the server, see `mt trackerd sso status`'],
