@@ -11,7 +11,7 @@
 //   - no ignored secret is on another computer, also if a restore has lost its rule.
 // Until the first restore, a directory that only one member works in must be exactly as that member left it.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, renameSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -259,12 +259,27 @@ async function waitFor(folder: Folder): Promise<number> {
     const result = await folder.member.mt('wait', folder.group, '--json', '--timeout', String(WAIT_SECONDS));
     if (result.code === 0) return (JSON.parse(result.stdout) as { revision: number }).revision;
     if (await removeLost(folder)) continue;
-    if (parseError(result.stdout)?.code !== 'TIMEOUT' || attempt === (flags.tree === undefined ? 1 : WAITS_MAX)) {
+    if (attempt < WAITS_MAX && (await confirmAbsent(folder))) continue;
+    if (parseError(result.stdout)?.code !== 'TIMEOUT' || attempt >= (flags.tree === undefined ? 1 : WAITS_MAX)) {
       throw new Error(
         `mt wait by ${folder.member.name}: ${describe(result)}\n${JSON.stringify(await folder.status())}`,
       );
     }
   }
+}
+
+/**
+ * Confirms the absent paths that were once ignored here. Such a path waits only when the group has a file there, which
+ * a colleague's later confirmation may have published.
+ * @returns whether there were any.
+ */
+async function confirmAbsent(folder: Folder): Promise<boolean> {
+  const { troubles } = await folder.status();
+  const absent = troubles.filter(
+    ({ file, cause }) => cause === 'needs_confirmation' && !existsSync(folder.path(file!)),
+  );
+  for (const { file } of absent) await folder.ok('sync', '--confirm', file!);
+  return absent.length > 0;
 }
 
 /** Follows the status's advice about versions that went with the lost folder. @returns whether there were any. */
