@@ -66,6 +66,8 @@ const STORIES = {
     'ann reinstall_watch n=1 fetch; bob sync path=Team; bob reinstall_watch n=2 retire',
   'no backup is written into a folder or a watch':
     'ann sync path=Team; bob watch path=src; ann back_up_into path=Team; bob back_up_into path=src',
+  "a folder's archived version counts, though the upload with the same content is on an unplugged disk":
+    'bob sync path=Team; bob publish path=src/a n=1; bob remove name=a; bob unplug path=src; bob logout; bob return',
   'a first sync publishes no renamed copy of a purged item, whichever release has purged it':
     'ann sync_purged_copy n=1 early; bob sync_purged_copy n=2',
 };

@@ -1,5 +1,6 @@
 // Once things are quiet, the counted copies are the intact ones that the daemons offer. The disks give the upper bound.
-// The lower bound is what was uploaded or downloaded and not touched since, and the current files of running folders.
+// The lower bound is what was uploaded or downloaded and not touched since, and what running folders have: their
+// current files, and their version archives.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path/posix';
 import { getOrInsert } from '../../../../codec/maps.ts';
@@ -165,10 +166,18 @@ export class Counts {
       if (this.#everStopped.has(`${who}/${name}/${sha1}`)) return false;
       const folder = this.#world.receiverOf(computer);
       const isRunning = folder && this.#isReporting(computer) && computer.isFolderUpToDate;
-      return (
-        isRunning && group.files.get(name)?.sha1 === sha1 && disks.at(who, `${folder.path}/${name}`)?.hash === sha1
-      );
+      if (!isRunning) return false;
+      const isCurrent = group.files.get(name)?.sha1 === sha1;
+      if (isCurrent) return disks.at(who, `${folder.path}/${name}`)?.hash === sha1;
+      return !this.hasStopped(who, sha1) && this.#isInVersionArchive(who, folder.path, sha1);
     });
+  }
+
+  /** An item never is, because archived files with its bytes may be other files' versions. */
+  #isInVersionArchive(who: string, folderPath: string, hash: string): boolean {
+    return [...this.#world.disks.files.values()].some(
+      (file) => file.who === who && file.hash === hash && isWithin(file.path, `${folderPath}/.mt-kept`),
+    );
   }
 
   #isReporting(computer: Computer): boolean {

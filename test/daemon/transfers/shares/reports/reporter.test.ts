@@ -148,6 +148,23 @@ test('a missing share does not hide the intact earlier copy of its name', async 
   assert.equal({ copies: await copies(), rows: shares.shortfalls() }, { copies: [1, 1], rows: [] });
 });
 
+test("a removed file's missing download does not hide the copy in a folder's version archive", async () => {
+  const group = { group_id: team.groupId };
+  await ann.publish('plan', 'one');
+  await fetchTo('a');
+  await bob.call('sync', { ...group, path: bob.path('folder') });
+  await until('the folder has it', () => existsSync(bob.path('folder/plan')));
+  await ann.call('remove_file', plan());
+  await until('the folder has archived it', () => !existsSync(bob.path('folder/plan')));
+
+  unplug('a');
+  await check();
+  safety.equal(shares.shortfalls(), []);
+
+  plugIn('a');
+  await bob.call('unsync', { ...group, yes: true });
+});
+
 test('an earlier copy stays if its disk returns in the middle of a check', async () => {
   await bobHasBoth();
   const { opendir } = fs;
