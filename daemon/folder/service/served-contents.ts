@@ -83,9 +83,18 @@ export class ServedContents implements Holder, NamedFolderFiles {
 function* copiesIn(folder: Folder, hash: string): Generator<LocalCopy> {
   const { view, disk, engine, signal } = folder;
   // The caller may wait between two copies, and a folder that has closed meanwhile has no database.
-  for (const { diskPath, local } of signal.aborted ? [] : view.holdings.find(hash)) {
+  for (const holding of signal.aborted ? [] : view.holdings.find(hash)) {
+    const { diskPath, local } = holding;
+    const identity = identityIn(folder, local);
+    let tree: Uint8Array | null = null;
     yield {
-      ...identityIn(folder, local),
+      ...identity,
+      // On demand, because it may need the disk, and most searches read no copy.
+      get tree() {
+        if (!identity.tree || signal.aborted || isSilent(disk.root)) return identity.tree;
+        tree ??= view.holdings.indexes.of(holding);
+        return tree;
+      },
       path: join(disk.root, diskPath),
       within: { root: disk.root, relative: diskPath },
       manifest: () => (signal.aborted ? null : (view.contents.get(hash)?.manifest ?? null)),

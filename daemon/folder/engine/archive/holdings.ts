@@ -10,6 +10,7 @@ import { hasStamp } from '../../ports/disk.ts';
 import { isReceiver } from '../../rules/settings.ts';
 import { extrasIn } from '../bundles/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+import { CopyIndexes } from './copy-indexes.ts';
 
 /** Where a folder has a content: in one of its files, or in its archive. */
 export interface Holding {
@@ -20,10 +21,12 @@ export interface Holding {
 }
 
 export class Holdings {
+  readonly indexes: CopyIndexes;
   readonly #workspace: Workspace;
 
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
+    this.indexes = new CopyIndexes(workspace);
   }
 
   /** Reports whether the trackers should count this folder as a copy. */

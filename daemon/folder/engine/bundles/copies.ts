@@ -151,7 +151,7 @@ function storeIndex(
  * Builds the tree index that the directory would have as this bundle.
  * @returns null if the directory's names or sizes rule the bundle out.
  */
-function treeIndexOf(workspace: Workspace, root: string, { content, size }: Expected): Uint8Array | null {
+export function treeIndexOf(workspace: Workspace, root: string, { content, size }: Expected): Uint8Array | null {
   const found = new Map(statsBelow(workspace, root, content).map((entry) => [entry.path.normalize(), entry]));
   if ([...found.values()].some(({ stat }) => stat.kind !== 'file' && stat.kind !== 'directory')) return null;
   // A disk may not keep the executable bits, so the bundle's own document is preferred.

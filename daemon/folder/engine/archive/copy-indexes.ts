@@ -1,0 +1,65 @@
+// The tree index of one copy of a bundle. A copy is read only from the inodes in its index, and the database has one
+// index for each content. A folder may have several copies, such as a restored item and its archived version.
+
+import { LRUCache } from 'lru-cache';
+import { join, leafName } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
+import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
+import type { Local } from '../../core/entries.ts';
+import { extrasIn } from '../bundles/contents.ts';
+import { treeIndexOf } from '../bundles/copies.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** Room for several indexes of the largest bundles. */
+const CACHE_BYTES_MAX = 64 * 2 ** 20;
+
+interface Copy {
+  readonly diskPath: string;
+  /** null if the copy is archived. */
+  readonly path: string | null;
+  readonly local: Local;
+}
+
+export class CopyIndexes {
+  readonly #workspace: Workspace;
+  /** By a copy's path and stamp. */
+  readonly #built = new LRUCache<string, Uint8Array>({
+    maxSize: CACHE_BYTES_MAX,
+    sizeCalculation: (tree) => tree.length,
+  });
+
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
+  }
+
+  /** Returns the index of an unchanged copy. A changed one gets the stored index, with which it is found changed. */
+  of(copy: Copy): Uint8Array | null {
+    const stored = this.#workspace.contents.get(copy.local.content)?.tree ?? null;
+    if (!stored) return null;
+
+    const key = `${copy.local.mtime} ${copy.diskPath}`;
+    const built = this.#built.get(key) ?? orNull(() => this.#build(copy, stored));
+    if (built) this.#built.set(key, built);
+    return built ?? stored;
+  }
+
+  /** @returns null if the stored index applies. @throws NodeJS.ErrnoException */
+  #build({ diskPath, path, local }: Copy, stored: Uint8Array): Uint8Array | null {
+    const workspace = this.#workspace;
+    workspace.disk.release();
+    // A bundle that a crash has left was stamped without being hashed, so its stamp does not prove its content.
+    if (path === null && workspace.archived.get(leafName(diskPath))?.disposition === 'unreceived') return null;
+    // In the archive, any single file may have a new inode, because a file with other hard links is copied.
+    if (path !== null && this.#hasFirstFileOf(diskPath, stored)) return null;
+
+    // The stamp is compared last, so that the index covers no edit.
+    const tree = treeIndexOf(workspace, diskPath, local);
+    return tree && extrasIn(workspace, diskPath, local) ? tree : null;
+  }
+
+  #hasFirstFileOf(root: string, tree: Uint8Array): boolean {
+    const [first] = readTreeIndex(tree).files;
+    if (!first) return true;
+    return this.#workspace.disk.stat(join(root, first.path))?.inode === String(BigInt.asUintN(64, first.inode));
+  }
+}
