@@ -34,7 +34,9 @@ export class ServedContents implements Holder, NamedFolderFiles {
 
   *bundles(groupId: string): Generator<LocalCopy> {
     for (const folder of this.#offering(groupId, 'own')) {
-      for (const hash of folder.signal.aborted ? [] : folder.view.contents.bundles()) yield* copiesIn(folder, hash);
+      // A search reads the index of every bundle, and must not walk every archived directory for that.
+      for (const hash of folder.signal.aborted ? [] : folder.view.contents.bundles())
+        yield* copiesIn(folder, hash, { usesStoredIndex: true });
     }
   }
 
@@ -80,7 +82,7 @@ export class ServedContents implements Holder, NamedFolderFiles {
   }
 }
 
-function* copiesIn(folder: Folder, hash: string): Generator<LocalCopy> {
+function* copiesIn(folder: Folder, hash: string, { usesStoredIndex = false } = {}): Generator<LocalCopy> {
   const { view, disk, engine, signal } = folder;
   // The caller may wait between two copies, and a folder that has closed meanwhile has no database.
   for (const holding of signal.aborted ? [] : view.holdings.find(hash)) {
@@ -91,7 +93,7 @@ function* copiesIn(folder: Folder, hash: string): Generator<LocalCopy> {
       ...identity,
       // On demand, because it may need the disk, and most searches read no copy.
       get tree() {
-        if (!identity.tree || signal.aborted || isSilent(disk.root)) return identity.tree;
+        if (!identity.tree || usesStoredIndex || signal.aborted || isSilent(disk.root)) return identity.tree;
         tree ??= view.holdings.indexes.of(holding);
         return tree;
       },
