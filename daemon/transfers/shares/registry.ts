@@ -209,12 +209,15 @@ export class Shares implements SharePort, OutboxOwner {
    * counts. A row names no version, so a file that is being replaced is left out: the trackers would apply the row to
    * the new version. So is a share that the log has as away, since its row would apply to the earlier copies.
    * So is a content that a folder has, also if only in its version archive, since the row would hide that copy.
+   * @param options.includesAway for a count of the troubled shares, which leaves out neither of the last two kinds.
    */
   shortfalls({ includesAway = false } = {}): ReturnType<ShareFiles['shortfalls']> {
     const isReported = (file: FileRef): boolean => !this.folders.has(file) && !this.versions.isReplacing(file);
-    const isWanted = (content: NamedContent): boolean =>
-      (includesAway || !this.reports.isAway(content)) && !this.folders.holds(content.groupId, content.manifestHash);
-    return [...this.files.shortfalls(this.records(), isWanted), ...this.versions.shortfalls(isWanted)]
+    const isWanted = (content: NamedContent): boolean => includesAway || !this.reports.isAway(content);
+    const isInFolder = ({ groupId, manifestHash }: NamedContent): boolean =>
+      !includesAway && this.folders.holds(groupId, manifestHash);
+    const ofShares = this.files.shortfalls(this.records(), (share) => isWanted(share) && !isInFolder(share));
+    return [...ofShares, ...this.versions.shortfalls(isWanted, isInFolder)]
       .filter(({ group_id, file_name }) => isReported({ groupId: group_id, fileName: file_name }))
       .slice(0, SHORTFALLS_MAX);
   }

@@ -256,10 +256,14 @@ export class ShareVersions {
   }
 
   /** Returns, for heartbeats, the removed files that this daemon cannot serve now. */
-  shortfalls(isWanted: (copy: EarlierCopy) => boolean): { group_id: string; file_name: string; pieces: number }[] {
+  shortfalls(
+    isWanted: (copy: EarlierCopy) => boolean,
+    isInFolder: (copy: EarlierCopy) => boolean = () => false,
+  ): { group_id: string; file_name: string; pieces: number }[] {
     if (this.#unreadable.size === 0) return [];
     const copies = this.#own().filter((copy) => !this.#owner.record(copy) && isWanted(copy));
-    const readable = new Set(copies.filter((copy) => !this.#unreadable.has(copy)).map((copy) => userFileKey('', copy)));
+    const isReadable = (copy: EarlierCopy): boolean => !this.#unreadable.has(copy) || isInFolder(copy);
+    const readable = new Set(copies.filter(isReadable).map((copy) => userFileKey('', copy)));
     const lacking = new Map(copies.map((copy) => [userFileKey('', copy), copy]));
     return [...lacking]
       .filter(([key]) => !readable.has(key))

@@ -2,13 +2,15 @@
 // The lower bound is what was uploaded or downloaded and not touched since, and what running folders have: their
 // current files, and their version archives.
 import { existsSync } from 'node:fs';
-import { join } from 'node:path/posix';
+import { basename, dirname, join } from 'node:path/posix';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import type { Computer } from '../world/computer.ts';
 import { type DiskFile, isWithin } from '../world/disks.ts';
 import { GROUP, type ListedFile, type Version } from '../world/group.ts';
 import type { World } from '../world/world.ts';
 import type { Violation } from './violation.ts';
+
+const ARCHIVED_NAME = /^[0-9a-f]{64}-[0-9a-f]{8}$/;
 
 /** A copy that a command has uploaded or downloaded. */
 interface Share {
@@ -173,10 +175,12 @@ export class Counts {
     });
   }
 
-  /** An item never is, because archived files with its bytes may be other files' versions. */
+  /** Looks only at archived single files, and not at an archived item's files or at staged downloads. */
   #isInVersionArchive(who: string, folderPath: string, hash: string): boolean {
+    const isArchived = (path: string): boolean =>
+      dirname(path) === `${folderPath}/.mt-kept/${GROUP}` && ARCHIVED_NAME.test(basename(path));
     return [...this.#world.disks.files.values()].some(
-      (file) => file.who === who && file.hash === hash && isWithin(file.path, `${folderPath}/.mt-kept`),
+      (file) => file.who === who && file.hash === hash && isArchived(file.path),
     );
   }
 

@@ -160,6 +160,7 @@ test("a removed file's missing download does not hide the copy in a folder's ver
   unplug('a');
   await check();
   safety.equal(shares.shortfalls(), []);
+  assert.is(shares.shortfalls({ includesAway: true }).length, 1, 'the metric still counts the missing copy');
 
   plugIn('a');
   await bob.call('unsync', { ...group, yes: true });
