@@ -52,7 +52,8 @@ async function checkCopy(
   const content = folder.view.holdings.isUnchanged(diskPath, local) ? folder.view.contents.get(local.content) : null;
   if (!content) return null;
   const manifest = decodeManifest(content.manifest);
-  const identity = identityIn(folder, local);
+  const tree = content.tree && folder.view.holdings.indexes.of(diskPath, local);
+  const identity = { ...identityIn(folder, local), tree };
   const share = { ...identity, manifest, manifestHash: hashBytesOf(local.content) };
   const path = join(folder.disk.root, diskPath);
   await using opened = await PieceFile.openShare(path, share, identity, { followsSymlinks: false });

@@ -85,8 +85,7 @@ export class ServedContents implements Holder, NamedFolderFiles {
 function* copiesIn(folder: Folder, hash: string, { usesStoredIndex = false } = {}): Generator<LocalCopy> {
   const { view, disk, engine, signal } = folder;
   // The caller may wait between two copies, and a folder that has closed meanwhile has no database.
-  for (const holding of signal.aborted ? [] : view.holdings.find(hash)) {
-    const { diskPath, local } = holding;
+  for (const { diskPath, local } of signal.aborted ? [] : view.holdings.find(hash)) {
     const identity = identityIn(folder, local);
     let tree: Uint8Array | null = null;
     yield {
@@ -94,7 +93,7 @@ function* copiesIn(folder: Folder, hash: string, { usesStoredIndex = false } = {
       // On demand, because it may need the disk, and most searches read no copy.
       get tree() {
         if (!identity.tree || usesStoredIndex || signal.aborted || isSilent(disk.root)) return identity.tree;
-        tree ??= view.holdings.indexes.of(holding);
+        tree ??= view.holdings.indexes.of(diskPath, local);
         return tree;
       },
       path: join(disk.root, diskPath),

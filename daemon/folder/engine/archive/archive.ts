@@ -15,7 +15,7 @@ import { unconfirmedBase } from '../../core/reconcile.ts';
 import { fileEntry, hasStamp, StaleScan, type Stat, statAfterLink } from '../../ports/disk.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { membersOf } from '../bundles/contents.ts';
-import { bundleStamp } from '../bundles/stamp.ts';
+import { bundleEntry, bundleStamp } from '../bundles/stamp.ts';
 import type { ArchiveDisposition, ArchivedFile } from '../database/archive-table.ts';
 import type { Hasher } from '../scan/hasher.ts';
 import { confirmImported } from '../scan/imported.ts';
@@ -183,9 +183,8 @@ export class Archive {
     const { disk, contents } = this.#workspace;
     const stat = disk.stat(staged);
     if (!stat) throw new MtError('DISK_FAILED', 'Its download disappeared from the staging area, and starts again');
-    const bundle = { ...NO_LOCAL, kind: 'bundle', content: hash, size: sizeBytes, inode: stat.inode } as const;
     contents.put(hash, manifest, tree);
-    if (tree) this.adopt(staged, path, { ...bundle, mtime: bundleStamp(disk, staged) });
+    if (tree) this.adopt(staged, path, bundleEntry(disk, staged, { content: hash, size: sizeBytes }));
     else this.adoptHashed(staged, path, hash);
     contents.claim(hash);
   }

@@ -2,23 +2,17 @@
 // index for each content. A folder may have several copies, such as a restored item and its archived version.
 
 import { LRUCache } from 'lru-cache';
-import { join, leafName } from '../../../../codec/group-path.ts';
+import { isBelow, join, leafName } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
-import type { Local } from '../../core/entries.ts';
+import { type Local, NO_LOCAL } from '../../core/entries.ts';
+import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { extrasIn } from '../bundles/contents.ts';
 import { treeIndexOf } from '../bundles/copies.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Room for several indexes of the largest bundles. */
 const CACHE_BYTES_MAX = 64 * 2 ** 20;
-
-interface Copy {
-  readonly diskPath: string;
-  /** null if the copy is archived. */
-  readonly path: string | null;
-  readonly local: Local;
-}
 
 export class CopyIndexes {
   readonly #workspace: Workspace;
@@ -33,24 +27,25 @@ export class CopyIndexes {
   }
 
   /** Returns the index of an unchanged copy. A changed one gets the stored index, with which it is found changed. */
-  of(copy: Copy): Uint8Array | null {
-    const stored = this.#workspace.contents.get(copy.local.content)?.tree ?? null;
+  of(diskPath: string, local: Local): Uint8Array | null {
+    const stored = this.#workspace.contents.get(local.content)?.tree ?? null;
     if (!stored) return null;
 
-    const key = `${copy.local.mtime} ${copy.diskPath}`;
-    const built = this.#built.get(key) ?? orNull(() => this.#build(copy, stored));
+    const key = `${local.mtime} ${diskPath}`;
+    const built = this.#built.get(key) ?? orNull(() => this.#build(diskPath, local, stored));
     if (built) this.#built.set(key, built);
     return built ?? stored;
   }
 
   /** @returns null if the stored index applies. @throws NodeJS.ErrnoException */
-  #build({ diskPath, path, local }: Copy, stored: Uint8Array): Uint8Array | null {
+  #build(diskPath: string, local: Local, stored: Uint8Array): Uint8Array | null {
     const workspace = this.#workspace;
     workspace.disk.release();
-    // A bundle that a crash has left was stamped without being hashed, so its stamp does not prove its content.
-    if (path === null && workspace.archived.get(leafName(diskPath))?.disposition === 'unreceived') return null;
+    const archived = isBelow(diskPath, PRIVATE_DIRECTORY) ? workspace.archived.get(leafName(diskPath)) : null;
+    // A bundle that a crash has left got half a stamp without being hashed, which does not prove its content.
+    if (archived?.disposition === 'unreceived' && local.ctime === NO_LOCAL.ctime) return null;
     // In the archive, any single file may have a new inode, because a file with other hard links is copied.
-    if (path !== null && this.#hasFirstFileOf(diskPath, stored)) return null;
+    if (!archived && this.#hasFirstFileOf(diskPath, stored)) return null;
 
     // The stamp is compared last, so that the index covers no edit.
     const tree = treeIndexOf(workspace, diskPath, local);
