@@ -4,8 +4,9 @@
 //
 //   npm run bench -- cluster [--etcd] [--only writes,commits,shares,reads,failover,restart,memory] [--callers 1,64,256]
 //                            [--seconds 5] [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000]
-//                            [--warm-up 10000] [--release 0.11.0] [--profile DIR]
+//                            [--warm-up 10000] [--release VERSION] [--profile DIR]
 //
+// --release needs one that speaks today's protocol. Run an earlier one's benchmark in its own checkout.
 // Each side first does --warm-up operations of a kind, because a tracker's first writes also pay for compiling. The
 // generators share the cores with the servers, so each row also has its generator's CPU.
 //
