@@ -14,6 +14,8 @@ export interface MadeLink {
   readonly root: string;
   /** For a plain link: the hash of each file that the group had when it was made. */
   readonly files: ReadonlyMap<string, string> | null;
+  /** For a plain link: the hash of each item that the group had then, by its name. */
+  readonly items?: ReadonlyMap<string, string>;
   showsHidden: boolean;
 }
 
@@ -64,6 +66,7 @@ export const LINK_STEPS: StepKinds = {
         url: made.url,
         root,
         files: newest ? null : group.tree(),
+        items: new Map(newest ? [] : itemsOf(world)),
         showsHidden: !!hidden,
       };
       world.links.push(link);
@@ -184,8 +187,18 @@ async function visit(world: World, link: MadeLink): Promise<void> {
   const hasAllPages = ![...pages.values()].includes(null) && !pages.get('')!.includes('This link is old');
   const tree = group.tree();
   for (const [name, hash] of hasAllPages ? allowed : [])
-    if (!listed.has(name) && tree.get(prefix + name) === hash)
+    if (!listed.has(name) && tree.get(prefix + name) === hash && !(await isInPurgedItem(world, link, prefix + name)))
       world.report('wrong-answer', `the link to ${link.root || '/'} does not list ${name}`);
+}
+
+function itemsOf({ group, disks }: World): [name: string, hash: string][] {
+  return [...group.files].flatMap(([name, { sha1 }]) => (disks.items.has(sha1) ? [[name, sha1]] : []));
+}
+
+/** A plain link leaves out an item whose linked version was purged, even if a later version has the same file. */
+async function isInPurgedItem({ group }: World, link: MadeLink, path: string): Promise<boolean> {
+  const item = [...(link.items ?? [])].find(([name]) => isWithin(path, name));
+  return item !== undefined && !(await group.versionsOf(item[0])).some(({ sha1 }) => sha1 === item[1]);
 }
 
 /** Returns the hash of each file that a visitor may read, by its path below the link. */
