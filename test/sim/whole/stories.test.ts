@@ -70,6 +70,8 @@ const STORIES = {
     'bob sync path=Team; bob publish path=src/a n=1; bob remove name=a; bob unplug path=src; bob logout; bob return',
   "an item's archived version is served after the restored copy beside it was edited":
     'cat publish_item path=src/d/c n=1; ann keep path=Team; cat publish_item path=src/d/c n=2; cat restore name=d version=1; ann write path=Team/d/c n=3; cat restore name=d version=2; bob store_on',
+  "an ended watch's file no longer counts after it is deleted under a name that was never published":
+    'cat sync path=Team; ann watch path=Scan; ann write path=Scan/s n=1; cat snapshot label=s; cat rm path=Team/s; ann be_removed; ann mv path=Scan/s to=Scan/a; ann be_added; ann unwatch path=Scan; ann rm path=Scan/a',
   'a first sync publishes no renamed copy of a purged item, whichever release has purged it':
     'ann sync_purged_copy n=1 early; bob sync_purged_copy n=2',
 };
