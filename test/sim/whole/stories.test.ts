@@ -68,6 +68,8 @@ const STORIES = {
     'ann sync path=Team; bob watch path=src; ann back_up_into path=Team; bob back_up_into path=src',
   "a folder's archived version counts, though the upload with the same content is on an unplugged disk":
     'bob sync path=Team; bob publish path=src/a n=1; bob remove name=a; bob unplug path=src; bob logout; bob return',
+  "a paused folder's archived version counts beside a later version that is on an unplugged disk":
+    'bob sync path=Team; bob publish path=src/a n=1; bob remove name=a; bob pause_folder; bob publish path=dl/a n=2; bob remove name=a; bob unplug path=dl; bob logout; bob return',
   "an item's archived version is served after the restored copy beside it was edited":
     'cat publish_item path=src/d/c n=1; ann keep path=Team; cat publish_item path=src/d/c n=2; cat restore name=d version=1; ann write path=Team/d/c n=3; cat restore name=d version=2; bob store_on',
   "an ended watch's file no longer counts after it is deleted under a name that was never published":
