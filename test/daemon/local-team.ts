@@ -98,6 +98,16 @@ export class LocalTeam {
     return member;
   }
 
+  /** Stops a member's daemon, calls `meanwhile`, and starts it again. @returns the member with its new daemon. */
+  async restart(stopping: LocalMember, meanwhile: () => void): Promise<LocalMember> {
+    await stopping.daemon.close();
+    meanwhile();
+    const member = await this.#start(stopping.name, join(this.dir, `${stopping.name}-data`));
+    this.#members[this.#members.indexOf(stopping)] = member;
+    await member.login();
+    return member;
+  }
+
   /** Copies an idle member's data directory. @returns a function that starts a daemon on it, which the test closes. */
   copyDataOf({ name }: LocalMember): () => Promise<LocalMember> {
     const copy = join(this.dir, `${name}-copy`);

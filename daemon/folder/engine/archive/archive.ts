@@ -400,8 +400,10 @@ export class Archive {
   #isUnchanged(file: ArchivedFile): boolean {
     const { disk } = this.#workspace;
     const diskPath = this.diskPathOf(file);
-    if (file.local.kind === 'bundle') return bundleStamp(disk, diskPath) === file.local.mtime;
-    return hasStamp(disk.stat(diskPath), file.local);
+    if (file.local.kind !== 'bundle') return hasStamp(disk.stat(diskPath), file.local);
+    // A recovered bundle is hashed in any case. It may have no manifest, without which another hash proves no edit.
+    if (mayBeUnhashed(file) && !isRecovered(file)) return false;
+    return bundleStamp(disk, diskPath) === file.local.mtime;
   }
 
   /**
@@ -494,6 +496,14 @@ export class Archive {
 /** Reports whether the file was found in the archive, and its path is not known. */
 export function isRecovered({ path }: ArchivedFile): boolean {
   return path === UNKNOWN_PATH;
+}
+
+/**
+ * Reports whether a bundle's stamp may not prove its content. A bundle that a crash has left gets half a stamp, and the
+ * other half when it has been hashed.
+ */
+export function mayBeUnhashed({ disposition, local }: ArchivedFile): boolean {
+  return disposition === 'unreceived' && local.ctime === NO_LOCAL.ctime;
 }
 
 /**

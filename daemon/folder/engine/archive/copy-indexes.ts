@@ -5,11 +5,12 @@ import { LRUCache } from 'lru-cache';
 import { isBelow, join, leafName } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
-import { type Local, NO_LOCAL } from '../../core/entries.ts';
+import type { Local } from '../../core/entries.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { extrasIn } from '../bundles/contents.ts';
 import { treeIndexOf } from '../bundles/copies.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+import { mayBeUnhashed } from './archive.ts';
 
 /** Room for several indexes of the largest bundles. */
 const CACHE_BYTES_MAX = 64 * 2 ** 20;
@@ -42,8 +43,8 @@ export class CopyIndexes {
     const workspace = this.#workspace;
     workspace.disk.release();
     const archived = isBelow(diskPath, PRIVATE_DIRECTORY) ? workspace.archived.get(leafName(diskPath)) : null;
-    // A bundle that a crash has left got half a stamp without being hashed, which does not prove its content.
-    if (archived?.disposition === 'unreceived' && local.ctime === NO_LOCAL.ctime) return null;
+    // A reader finds such a bundle changed, and the folder then hashes it.
+    if (archived && mayBeUnhashed(archived)) return null;
     // In the archive, any single file may have a new inode, because a file with other hard links is copied.
     if (!archived && this.#hasFirstFileOf(diskPath, stored)) return null;
 
