@@ -32,6 +32,8 @@ export class Counts {
   readonly #stopped = new Set<string>();
   /** The same, also after a command that may share it again. A folder keeps it stopped until its file changes. */
   readonly #everStopped = new Set<string>();
+  /** The `who/name` of each file that a command has uploaded or downloaded. */
+  readonly #everShared = new Set<string>();
 
   /** The computers that may not have reported that their folder is back. */
   readonly #hadMissingFolder = new Set<string>();
@@ -43,6 +45,7 @@ export class Counts {
   /** Records that a command has shared the file or item at a path. A folder has no single shares. */
   onShared(computer: Computer, { name, hash, path }: { name: string; hash: string; path: string }): void {
     const { disks } = this.#world;
+    this.#everShared.add(`${computer.name}/${name}`);
     const files = disks.below(computer.name, path);
     const isIntact = `${files.map((file) => file.hash).sort()}` === `${disks.partsOf(hash).sort()}`;
     if (!isIntact || this.#world.folderAround(computer, path)) return;
@@ -125,6 +128,11 @@ export class Counts {
   hasStopped(who: string, hash: string): boolean {
     const stopped = [...this.#everStopped].filter((key) => key.startsWith(`${who}/`));
     return stopped.some((key) => this.#world.disks.partsOf(key.split('/').at(-1)!).includes(hash));
+  }
+
+  /** Reports whether the user has uploaded or downloaded this file, and no such copy is known to be unchanged. */
+  mayHaveEditedShare(who: string, name: string): boolean {
+    return this.#everShared.has(`${who}/${name}`) && !this.#shares.some((one) => one.who === who && one.name === name);
   }
 
   /** Returns the members that may count as holders of a content. */

@@ -84,7 +84,9 @@ export const SHARE_STEPS: StepKinds = {
     draw: ({ world, random }) => withOne(random, world.group.files.keys(), (name) => ({ name })),
     async run(world, me, { name }) {
       const current = world.wasAtRest && world.group.files.get(name);
-      const isIntact = current && world.counts.certainHolders(name, current).includes(me.name);
+      const { counts } = world;
+      const isHolder = current && counts.certainHolders(name, current).includes(me.name);
+      const isIntact = isHolder && !counts.mayHaveEditedShare(me.name, name);
       const result = await world.run(me, 'scrub', fileNamed(name));
       // No story damages a disk, so only an edit by the user explains a finding.
       if ((isIntact && world.refusal === 'INTEGRITY') || result?.damaged_pieces)
