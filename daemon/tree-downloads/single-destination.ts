@@ -19,6 +19,8 @@ import type {
   DownloadCallOptions,
   DownloadRequest,
   DownloadResult,
+  VersionStatus,
+  WantedVersion,
 } from '../network/flow/ports.ts';
 import type { ServableShare } from '../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../storage/disk/sqlite-logs.ts';
@@ -117,7 +119,7 @@ export class SingleDestination {
   }
 
   /** Implements `DownloadCallOptions.examine`. @throws MtError DESTINATION_EXISTS for an edited earlier download. */
-  async examine({ isDuplicate }: { readonly isDuplicate: boolean }): Promise<DestinationVerdict> {
+  async examine({ isDuplicate, standing }: WantedVersion): Promise<DestinationVerdict> {
     const { force, update, no_target_directory } = this.request;
     const stats = this.#stat();
     // A plain --force overwrites any file. With --update, it is the last resort.
@@ -125,7 +127,7 @@ export class SingleDestination {
 
     const path = this.#path!;
     const call = this.#call;
-    const verdict = await this.#examineContent(path).catch((error: unknown) => {
+    const verdict = await this.#examineContent(path, standing).catch((error: unknown) => {
       // A destination that cannot be read stays refused.
       if (isErrno(error)) return null;
       throw error;
@@ -143,7 +145,7 @@ export class SingleDestination {
   }
 
   /** Reads the destination. @returns null unless it is the wanted version, or one that the user has not changed. */
-  async #examineContent(path: string): Promise<DestinationVerdict> {
+  async #examineContent(path: string, standing: VersionStatus): Promise<DestinationVerdict> {
     const { file_name, force, update = false, version = null } = this.request;
     const call = this.#call;
     if ((version !== null && !update) || hasDatabaseLog(path)) return null;
@@ -159,7 +161,7 @@ export class SingleDestination {
     if (isWanted(content.hash)) {
       // Without --update, a file that is shared already stays refused.
       const isShared = call.shares.find(this.#file, wanted.manifest_hash) || call.pathOfCopy(file_name) === path;
-      return isShared && !update && !force ? null : () => this.#keep(content, wanted);
+      return isShared && !update && !force ? null : () => this.#keep(content, wanted, standing);
     }
 
     // A last copy is not replaced by an earlier version. An unrelated file of the same name needs --update, because the
@@ -178,14 +180,14 @@ export class SingleDestination {
   }
 
   /** Records and shares a destination that has the wanted content already. */
-  async #keep(content: HashedCopy, wanted: FileInfo): Promise<DownloadResult> {
+  async #keep(content: HashedCopy, wanted: FileInfo, standing: VersionStatus): Promise<DownloadResult> {
     const { version = null, dry_run } = this.request;
     const copy = { ...content, ...this.#file, manifestHash: wanted.manifest_hash };
     const result = upToDateResult(copy, version ?? wanted.version ?? 1);
     if (dry_run) return result;
     this.#call.trees.records.putFile(copy);
-    const added = version === null && shareFor(copy.fileName, copy.manifestHash, content, this.#call);
-    return { ...result, warning: added ? await this.#call.shares.addDownloaded(added) : null };
+    const added = shareFor(copy.fileName, copy.manifestHash, content, this.#call);
+    return { ...result, warning: added ? await this.#call.shares.addDownloaded(added, standing) : null };
   }
 
   #stat(): BigIntStats | null {

@@ -35,6 +35,13 @@ export type LocatedBatch = Result<TrackerApi, 'locate_batch'>;
 /** What a download may replace; or the function that answers in its place; or null for its own rules. */
 export type DestinationVerdict = Placement | (() => Promise<DownloadResult>) | null;
 
+/** What a download knows of its version before its destination is examined. */
+export interface WantedVersion {
+  /** It is shared from here already, and the request does not ask for another copy. */
+  readonly isDuplicate: boolean;
+  readonly standing: VersionStatus;
+}
+
 export interface DownloadCallOptions {
   /** Aborted when the caller cancels (Ctrl-C). The call ends with CANCELLED, but the download continues. */
   readonly signal: AbortSignal;
@@ -42,11 +49,8 @@ export interface DownloadCallOptions {
   readonly onProgress: (row: DownloadProgress) => void;
   /** Given by a caller that has examined the destination itself. */
   readonly placement?: Placement;
-  /**
-   * Called before a download begins, unless its destination is this daemon's own copy to replace.
-   * `isDuplicate`: the wanted version is shared from here already, and the request does not ask for another copy.
-   */
-  readonly examine?: (own: { readonly isDuplicate: boolean }) => Promise<DestinationVerdict>;
+  /** Called before a download begins, unless its destination is this daemon's own copy to replace. */
+  readonly examine?: (wanted: WantedVersion) => Promise<DestinationVerdict>;
   /** The download is one of many that a command starts. */
   readonly isBulk?: boolean;
   /** Counts what arrives while the call waits. */

@@ -34,11 +34,11 @@ export async function examineDestination(
   const answer = update ? await answerIfUpToDate(context, request, choice) : null;
   if (answer && !(answer instanceof MtError)) return async () => answer;
 
-  const { wanted, isHere, earlier } = choice;
+  const { wanted, standing, isHere, earlier } = choice;
   const isReplaceable = earlier && ((force && !update) || (!isHere && !earlier.isEdited));
   if (isReplaceable && (await resolvesToDestination(request, { fileName, destination: earlier.path }))) return null;
 
-  const verdict = await request.examine?.({ isDuplicate: wanted !== null && isHere && !force && !update });
+  const verdict = await request.examine?.({ isDuplicate: wanted !== null && isHere && !force && !update, standing });
   if (answer && !verdict) throw answer;
   return verdict ?? null;
 }

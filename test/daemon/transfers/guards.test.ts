@@ -216,6 +216,18 @@ serving('a shared directory sends no byte of a file that was edited', async () =
   safety.is(leecher.contentBytes, 0);
 });
 
+downloading('a destination that already has the requested earlier version is shared beside the newest', async () => {
+  for (const text of ['first', 'second']) await ann.publish('notes', text);
+  await bob.download('notes');
+  const result = await bob.download('notes', { destination: bob.write('old', 'first'), version: 1, update: true });
+  assert.is(result.up_to_date, true);
+
+  const { versions } = await ann.call('list_versions', file('notes'));
+  assert.equal(Object.fromEntries(versions.map(({ version, copies }) => [version, copies])), { 1: 1, 2: 2 });
+  const { shares } = bob.daemon.context;
+  assert.is(shares.record({ groupId: team.groupId, fileName: 'notes' }).path, bob.path('notes'));
+});
+
 downloading('an earlier version does not replace the copy of the newest', async () => {
   await ann.publish('plan', 'first');
   await bob.download('plan');

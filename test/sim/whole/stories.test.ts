@@ -72,6 +72,8 @@ const STORIES = {
     'bob sync path=Team; bob publish path=src/a n=1; bob remove name=a; bob pause_folder; bob publish path=dl/a n=2; bob remove name=a; bob unplug path=dl; bob logout; bob return',
   "an item's archived version is served after the restored copy beside it was edited":
     'cat publish_item path=src/d/c n=1; ann keep path=Team; cat publish_item path=src/d/c n=2; cat restore name=d version=1; ann write path=Team/d/c n=3; cat restore name=d version=2; bob store_on',
+  'an earlier version counts again when a download finds it at its destination':
+    'ann publish path=dl/a n=1; bob publish path=src/a n=2 force; ann be_removed; ann be_added; ann get name=a to=dl/a version=1 update',
   "an ended watch's file no longer counts after it is deleted under a name that was never published":
     'cat sync path=Team; ann watch path=Scan; ann write path=Scan/s n=1; cat snapshot label=s; cat rm path=Team/s; ann be_removed; ann mv path=Scan/s to=Scan/a; ann be_added; ann unwatch path=Scan; ann rm path=Scan/a',
   'a first sync publishes no renamed copy of a purged item, whichever release has purged it':
