@@ -1,9 +1,11 @@
 // A folder with several copies of one item, through whole daemons and a real tracker.
 import { existsSync, globSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { RealDisk } from '../../daemon/folder/disk/real-disk.ts';
 import { safety } from '../harness/safety.ts';
 import { until } from '../harness/until.ts';
 import { LocalTeam } from './local-team.ts';
@@ -26,16 +28,28 @@ async function publishItem(name, text) {
   await waitForBob();
 }
 
-/** Stops Bob's daemon, lets `change` work on the database of his current folder, and starts the daemon again. */
+/** Stops Bob's daemon, calls `change` with the database that lists an item with the group's name, and starts it. */
 async function whileBobIsStopped(change) {
   bob = await team.restart(bob, () => {
-    for (const file of globSync(join(team.dir, 'bob-data/folders/*.sqlite'))) {
-      const db = new Database(file);
-      if (db.prepare('SELECT 1 FROM entries WHERE name = ?').get(team.groupId)) change(db);
-      db.close();
-    }
+    const databases = globSync(join(team.dir, 'bob-data/folders/*.sqlite')).map((file) => new Database(file));
+    change(databases.find((db) => db.prepare('SELECT 1 FROM entries WHERE name = ?').get(team.groupId)));
+    for (const db of databases) db.close();
   });
 }
+
+/** Leaves what a crash leaves after the item with the group's name was archived, and before that was recorded. */
+async function crashWhileArchiving(beforeCrash) {
+  const name = team.groupId;
+  await bob.call('sync', { group_id: team.groupId, path: bob.path() });
+  await publishItem(name, 'version one');
+  await whileBobIsStopped((db) => {
+    const hash = db.prepare('SELECT lower(hex(hash)) FROM manifests').pluck().get();
+    beforeCrash();
+    renameSync(bob.path(name), bob.path(`.mt-kept/${team.groupId}/${hash}-12345678`));
+  });
+}
+
+const conflictCopy = () => readdirSync(bob.path()).find((name) => name.startsWith(`${team.groupId} (bob `));
 
 /** Leaves Bob's keeper with the only copy of version 1 in its version archive, and with an edited copy beside it. */
 async function editRestoredCopy(name) {
@@ -67,28 +81,29 @@ test("a keeper's archived version can be fetched after the restored copy beside 
   await assertFirstVersionArrives('set');
 });
 
-test("so can one that 0.12.0 has fetched into the version archive, after the server's restore", async () => {
+test("an archived version that 0.12.0 has stamped can be fetched after the server's restore", async () => {
   await editRestoredCopy(team.groupId);
   assert.match((await waitForBob().catch((error) => error)).message, 'Your copy differs');
-  await whileBobIsStopped((db) =>
-    db.exec(`UPDATE archive SET fate = 'unreceived', local = json_set(local, '$[5]', '')`),
-  );
+  const restore = `UPDATE archive SET fate = 'unreceived', local = json_set(local, '$[5]', '')`;
+  await whileBobIsStopped((db) => assert.ok(db.prepare(restore).run().changes > 0));
   await assertFirstVersionArrives(team.groupId);
 });
 
 test('an edit comes back from an item that was being archived during a crash', async () => {
-  const name = team.groupId;
-  await bob.call('sync', { group_id: team.groupId, path: bob.path() });
-  await publishItem(name, 'version one');
-  await whileBobIsStopped((db) => {
-    const hash = db.prepare('SELECT lower(hex(hash)) FROM manifests').pluck().get();
-    bob.write(`${name}/data`, 'version ONE');
-    renameSync(bob.path(name), bob.path(`.mt-kept/${team.groupId}/${hash}-12345678`));
-  });
+  await crashWhileArchiving(() => bob.write(`${team.groupId}/data`, 'version ONE'));
 
-  const copy = () => readdirSync(bob.path()).find((found) => found.startsWith(`${name} (bob `));
-  await until('the edited item is in the folder', copy);
-  safety.is(bob.read(`${copy()}/data`), 'version ONE');
+  await until('the edited item is in the folder', conflictCopy);
+  safety.is(bob.read(`${conflictCopy()}/data`), 'version ONE');
+});
+
+test('an archived item that cannot be read at first is not taken for an edit', async () => {
+  const hashing = mock.method(RealDisk.prototype, 'hashBundle');
+  hashing.mock.mockImplementationOnce(() => Promise.reject(Object.assign(new Error('I/O error'), { code: 'EIO' })));
+  await crashWhileArchiving(() => {});
+
+  await until('the item is read again', () => waitForBob().then(() => hashing.mock.callCount() > 1 || conflictCopy()));
+  hashing.mock.restore();
+  assert.is(conflictCopy(), undefined);
 });
 
 test.run();

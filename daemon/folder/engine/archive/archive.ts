@@ -329,13 +329,15 @@ export class Archive {
   }
 
   #sweepBundle(name: string, hash: string, { inode }: Stat): void {
-    const { trees, disk } = this.#workspace;
+    const { trees, disk, contents } = this.#workspace;
     const rows = trees.holding(hash);
     // The directory that has its name now may be the one that the crashed run made, whose missing files nobody deleted.
     for (const { path, base } of rows) trees.update(path, { base: unconfirmedBase(base!), state: 'dirty' });
     const origin = rows.find(({ base }) => base!.local.inode === inode);
     if (origin && this.#rescueExtras(name, origin)) return;
-    const stamp = { inode, mtime: bundleStamp(disk, this.diskPathOf({ name })), size: rows[0]?.base?.local.size ?? 0 };
+    // It may have been edited, so only hashing gives it a stamp. That needs its manifest.
+    const mtime = contents.get(hash)?.tree ? NO_LOCAL.mtime : bundleStamp(disk, this.diskPathOf({ name }));
+    const stamp = { inode, mtime, size: rows[0]?.base?.local.size ?? 0 };
     const local: Local = { ...NO_LOCAL, kind: 'bundle', content: hash, ...stamp };
     this.#add(name, { path: rows[0]?.path ?? UNKNOWN_PATH, local, marks: {} }, 'unreceived');
   }
@@ -400,10 +402,8 @@ export class Archive {
   #isUnchanged(file: ArchivedFile): boolean {
     const { disk } = this.#workspace;
     const diskPath = this.diskPathOf(file);
-    if (file.local.kind !== 'bundle') return hasStamp(disk.stat(diskPath), file.local);
-    // A recovered bundle is hashed in any case. It may have no manifest, without which another hash proves no edit.
-    if (mayBeUnhashed(file) && !isRecovered(file)) return false;
-    return bundleStamp(disk, diskPath) === file.local.mtime;
+    if (file.local.kind === 'bundle') return bundleStamp(disk, diskPath) === file.local.mtime;
+    return hasStamp(disk.stat(diskPath), file.local);
   }
 
   /**
@@ -426,7 +426,8 @@ export class Archive {
       // manifest yet.
       if (stat.kind === 'directory' && file.local.kind === 'bundle' && (!local || isRecovered(file))) {
         const copy = this.#bundles.copies.recognise(this.diskPathOf(file), [file.local]);
-        if (copy === 'pending') return false;
+        // A read error is no edit.
+        if (copy === 'pending' || copy === 'failed') return false;
         local = copy ?? local;
       } else if (stat.kind === 'file' && !local) {
         const hashed = this.#hasher.hash(this.diskPathOf(file), stat, () => {});
@@ -496,14 +497,6 @@ export class Archive {
 /** Reports whether the file was found in the archive, and its path is not known. */
 export function isRecovered({ path }: ArchivedFile): boolean {
   return path === UNKNOWN_PATH;
-}
-
-/**
- * Reports whether a bundle's stamp may not prove its content. A bundle that a crash has left gets half a stamp, and the
- * other half when it has been hashed.
- */
-export function mayBeUnhashed({ disposition, local }: ArchivedFile): boolean {
-  return disposition === 'unreceived' && local.ctime === NO_LOCAL.ctime;
 }
 
 /**

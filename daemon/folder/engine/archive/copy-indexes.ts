@@ -2,7 +2,7 @@
 // index for each content. A folder may have several copies, such as a restored item and its archived version.
 
 import { LRUCache } from 'lru-cache';
-import { isBelow, join, leafName } from '../../../../codec/group-path.ts';
+import { isBelow, join } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import type { Local } from '../../core/entries.ts';
@@ -10,7 +10,6 @@ import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { extrasIn } from '../bundles/contents.ts';
 import { treeIndexOf } from '../bundles/copies.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { mayBeUnhashed } from './archive.ts';
 
 /** Room for several indexes of the largest bundles. */
 const CACHE_BYTES_MAX = 64 * 2 ** 20;
@@ -42,11 +41,8 @@ export class CopyIndexes {
   #build(diskPath: string, local: Local, stored: Uint8Array): Uint8Array | null {
     const workspace = this.#workspace;
     workspace.disk.release();
-    const archived = isBelow(diskPath, PRIVATE_DIRECTORY) ? workspace.archived.get(leafName(diskPath)) : null;
-    // A reader finds such a bundle changed, and the folder then hashes it.
-    if (archived && mayBeUnhashed(archived)) return null;
     // In the archive, any single file may have a new inode, because a file with other hard links is copied.
-    if (!archived && this.#hasFirstFileOf(diskPath, stored)) return null;
+    if (!isBelow(diskPath, PRIVATE_DIRECTORY) && this.#hasFirstFileOf(diskPath, stored)) return null;
 
     // The stamp is compared last, so that the index covers no edit.
     const tree = treeIndexOf(workspace, diskPath, local);

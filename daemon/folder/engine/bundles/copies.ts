@@ -58,16 +58,18 @@ export class BundleCopies {
     if (!isCopied && !isReadOnly && !isFound) return null;
     const known = [base?.local, marks.staged, remote, ...(marks.incoming ?? [])];
     const bundles = known.flatMap((entry) => (entry?.kind === 'bundle' ? entry : []));
-    return this.recognise(diskPath, bundles, onDone);
+    const copy = this.recognise(diskPath, bundles, onDone);
+    return copy === 'failed' ? null : copy;
   }
 
   /**
    * Hashes a directory to find out whether it is one of `bundles`.
    * @param onDone called after 'pending', once the same call would return the result.
-   * @returns the directory as one of these bundles, with its present stamp; null if it is none.
+   * @returns the directory as one of these bundles, with its present stamp; null if it is none; 'failed' if it could
+   * not be read, in which case the next call tries again.
    * @throws NodeJS.ErrnoException
    */
-  recognise(diskPath: string, bundles: readonly Expected[], onDone = () => {}): Local | 'pending' | null {
+  recognise(diskPath: string, bundles: readonly Expected[], onDone = () => {}): Local | 'pending' | 'failed' | null {
     const workspace = this.#workspace;
     for (const bundle of bundles) {
       const tree = treeIndexOf(workspace, diskPath, bundle);
@@ -81,7 +83,7 @@ export class BundleCopies {
       if (outcome === 'pending') return outcome;
       if (outcome !== 'failed' && !bundles.some(({ content }) => content === outcome.hash)) return null;
       this.#jobs.delete(diskPath);
-      if (outcome === 'failed') return null;
+      if (outcome === 'failed') return outcome;
       storeIndex(workspace, diskPath, outcome, job.tree);
       return { ...found, content: outcome.hash, size: readTreeIndex(job.tree).sizeBytes };
     }
