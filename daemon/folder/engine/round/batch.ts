@@ -5,7 +5,9 @@ import { parentOf } from '../../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
 import {
+  hasContent,
   isDelayedEviction,
+  isIntact,
   isLostCopy,
   isSame,
   isUnchangedBundlePart,
@@ -174,6 +176,7 @@ export class Batch {
         const row = workspace.trees.get(path);
         const step = workspace.isActive ? reconcile(row, workspace.trees, workspace.policy) : onlySeed(row);
         if (isAllowed?.(step) === false) return;
+        if (!workspace.isActive) recountIfUnpublished(workspace, row);
         if (step.op !== 'pull' && step.op !== 'record' && !(step.op === 'rest' && step.state === 'waiting'))
           fetcher.drop(path);
         if (!this.#apply(row, step)) return;
@@ -394,6 +397,15 @@ export class Batch {
 
 function isEcho(step: Step): boolean {
   return step.op === 'record' || (step.op === 'rest' && step.state === 'synced');
+}
+
+/**
+ * Makes an inactive folder decide again whether it counts as a copy of a content that the row has under an unpublished
+ * name. An active folder counts and serves such a file, and an inactive one does not even watch it.
+ */
+function recountIfUnpublished({ contents }: Deps['workspace'], row: Row): void {
+  if (hasContent(row.local) && !isIntact(row) && contents.isClaimed(row.local!.content))
+    contents.claim(row.local!.content);
 }
 
 /** Returns the step of an inactive folder: it reports which of its files are unchanged, and nothing else. */

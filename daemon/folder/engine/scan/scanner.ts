@@ -345,9 +345,7 @@ export class Scanner {
   #visit(row: Row, spelling: string | undefined, isDeep: boolean): boolean {
     const workspace = this.#workspace;
     this.#visitCount++;
-    // An inactive folder follows only what it serves. That includes a group's file under a name that is unpublished.
-    const isServed = (): boolean => row.local?.kind === 'file' && workspace.contents.isClaimed(row.local.content);
-    if (!workspace.isActive && !row.base && !isServed()) return false;
+    if (!workspace.isActive && !row.base) return false;
 
     const diskPath = join(workspace.diskPath(parentOf(row.path)), spelling ?? '');
     let local = spelling === undefined ? null : observe(this.#deps, row, diskPath);
