@@ -14,6 +14,7 @@ import { isErrno } from '../base/system/disk-error.ts';
 import { sameFile } from '../base/system/file-identity.ts';
 import { hexOf } from '../base/system/hex.ts';
 import { sameBytes } from '../base/system/same-bytes.ts';
+import { diskPathWithin } from '../folder/disk/root.ts';
 import type {
   DestinationVerdict,
   DownloadCallOptions,
@@ -186,7 +187,10 @@ export class SingleDestination {
     const result = upToDateResult(copy, version ?? wanted.version ?? 1);
     if (dry_run) return result;
     this.#call.trees.records.putFile(copy);
-    const added = shareFor(copy.fileName, copy.manifestHash, content, this.#call);
+    // In a folder, an earlier version is the user's edit. As a share, it would be replaced by the newest one.
+    const isInFolder = this.#call.folderRoots.some((root) => diskPathWithin(root, copy.path) !== null);
+    const added =
+      !(standing.isEarlier && isInFolder) && shareFor(copy.fileName, copy.manifestHash, content, this.#call);
     return { ...result, warning: added ? await this.#call.shares.addDownloaded(added, standing) : null };
   }
 

@@ -228,6 +228,19 @@ downloading('a destination that already has the requested earlier version is sha
   assert.is(shares.record({ groupId: team.groupId, fileName: 'notes' }).path, bob.path('notes'));
 });
 
+downloading("an earlier version that a user has put back into a folder stays that user's edit", async () => {
+  await bob.call('sync', { ...group(), path: bob.path() });
+  for (const text of ['first', 'second']) await ann.publish('notes', text);
+  await bob.call('wait_for_folder', group());
+  await bob.call('sync', { ...group(), path: null, paused: true });
+  await bob.download('notes', { destination: bob.write('notes', 'first'), version: 1, update: true });
+  await bob.call('sync', { ...group(), path: null, paused: false });
+
+  // Bob may not publish an edit of Ann's file.
+  await bob.call('wait_for_folder', group()).catch(nullOn('NEEDS_ATTENTION'));
+  safety.is(bob.read('notes'), 'first');
+});
+
 downloading('an earlier version does not replace the copy of the newest', async () => {
   await ann.publish('plan', 'first');
   await bob.download('plan');
