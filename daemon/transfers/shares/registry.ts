@@ -193,10 +193,13 @@ export class Shares implements SharePort, OutboxOwner {
     return () => this.files.release(record);
   }
 
-  /** Records the result of a scrub, repair or search. Uploads restart if the servable pieces changed. */
+  /**
+   * Records the result of a scrub, repair or search. Uploads restart if the servable pieces changed.
+   * @returns null if the share has ended meanwhile, or another version has taken its name.
+   */
   change(record: ShareRecord, change: ShareChange): ShareRecord | null {
     const known = this.#records.get(record.userId, record);
-    if (!known) return null;
+    if (!known || !sameBytes(known.manifestHash, record.manifestHash)) return null;
     const next = this.#deps.table.change(known, change);
     this.#records.set(next);
     const isOther = change.path !== undefined || change.corrupt !== undefined;

@@ -5,6 +5,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { mock } from 'node:test';
+import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type MtError, nullOn } from '../../../codec/errors.ts';
@@ -12,6 +13,9 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
 import { TicketBearers } from '../../../daemon/network/peer/auth/ticket-bearers.ts';
 import { PeerServer } from '../../../daemon/network/peer/serve/peer-server.ts';
+import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
+import { MovedShareFinder } from '../../../daemon/transfers/shares/integrity/finder.ts';
+import { Repairer } from '../../../daemon/transfers/shares/integrity/repairer.ts';
 import { stagingName } from '../../../daemon/tree-downloads/plan/choose-root.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { Leecher } from '../../harness/hostile-leecher.ts';
@@ -174,6 +178,40 @@ for (const [title, end, refusal] of ENDINGS) {
     }
   });
 }
+
+serving('a repair writes nothing into a new version that was uploaded while its pieces were fetched', async () => {
+  await ann.publish('notes', 'first version');
+  await bob.download('notes');
+  const { shares, dataPlane } = ann.daemon.context;
+  const corrupt = Bitfield.full(1).toBytes();
+  shares.change(shares.record({ groupId: team.groupId, fileName: 'notes' }), { corrupt });
+
+  const fetchPieces = async (request) => {
+    const fetched = await dataPlane.fetchPieces(request);
+    await ann.publish('notes', 'later version');
+    return fetched;
+  };
+  const log = pino({ level: 'silent' });
+  const repairer = new Repairer({ shares, dataPlane: { fetchPieces }, directory: join(team.dir, 'repairs'), log });
+  repairer.kick();
+  await until('the repair is over', () => repairer.underWay === 0);
+  await repairer.close();
+  safety.is(ann.read('notes'), 'later version');
+});
+
+serving('a search that finds a moved file does not change the path of its next version', async () => {
+  await ann.publish('notes', 'first version');
+  const { shares, hasher } = ann.daemon.context;
+  const share = () => shares.record({ groupId: team.groupId, fileName: 'notes' });
+  const moved = share();
+  fs.renameSync(ann.path('notes'), ann.path('moved'));
+
+  const checking = mock.method(shares, 'checkFile');
+  checking.mock.mockImplementationOnce(() => ann.publish('notes', 'later version').then(() => 'missing'));
+  await new MovedShareFinder({ shares, hasher, log: pino({ level: 'silent' }) }).searchIfDue(moved, 'missing', 0);
+  checking.mock.restore();
+  assert.is(share().path, ann.path('notes'));
+});
 
 serving('a shared file that was edited, or swapped for a symlink or a similar file, is not served', async () => {
   const secret = () => withWholeTime(ann.write('secret', 'hush'));

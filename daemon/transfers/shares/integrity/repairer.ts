@@ -93,7 +93,7 @@ export class Repairer {
       shares.files.note(record, null);
       log.info({ ...about, pieces: repaired, copies }, 'damaged pieces were fetched again and written in place');
     } catch (caught) {
-      if (this.#closing.signal.aborted) return;
+      if (this.#closing.signal.aborted || (!shares.shareOf(record) && copies.length === 0)) return;
       const error = toMtError(caught);
       const failed = (this.#attempts.get(key)?.failed ?? 0) + 1;
       const pauseMs = backoffMs({ minMs: RETRY_MS_MIN, maxMs: RETRY_MS_MAX }, failed - 1);
@@ -146,7 +146,8 @@ export class Repairer {
   /** Overwrites the corrupt pieces with the fetched ones, unless the file has changed. */
   async #write(opened: ShareRecord, pieces: readonly number[], fetched: PieceFile, copies: string[]): Promise<number> {
     const { shares } = this.#deps;
-    const record = shares.record(opened);
+    // Another version may have taken the name while the pieces were fetched.
+    const record = shares.shareOf(opened);
     if (record?.userId !== opened.userId || !(await shares.isIntactAt(record))) throw editedMeanwhile(opened.path);
 
     const release = shares.hold(record);
