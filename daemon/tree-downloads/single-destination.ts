@@ -14,7 +14,6 @@ import { isErrno } from '../base/system/disk-error.ts';
 import { sameFile } from '../base/system/file-identity.ts';
 import { hexOf } from '../base/system/hex.ts';
 import { sameBytes } from '../base/system/same-bytes.ts';
-import { diskPathWithin } from '../folder/disk/root.ts';
 import type {
   DestinationVerdict,
   DownloadCallOptions,
@@ -188,7 +187,7 @@ export class SingleDestination {
     if (dry_run) return result;
     this.#call.trees.records.putFile(copy);
     // In a folder, an earlier version is the user's edit. As a share, it would be replaced by the newest one.
-    const isInFolder = this.#call.folderRoots.some((root) => diskPathWithin(root, copy.path) !== null);
+    const isInFolder = this.#call.shares.folders.owns(copy.groupId, copy.path, pathOfFileName(copy.fileName));
     const added =
       !(standing.isEarlier && isInFolder) && shareFor(copy.fileName, copy.manifestHash, content, this.#call);
     return { ...result, warning: added ? await this.#call.shares.addDownloaded(added, standing) : null };

@@ -13,7 +13,7 @@ import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { dropUnflushed } from '../../storage/disk/resume.ts';
-import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
+import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';
 import { flushFile, isInPlace, recheckFinished } from './finish.ts';
@@ -64,7 +64,11 @@ async function flushAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: st
 /** Reports whether the file was written since the share registry recorded it. */
 async function isEdited(record: DownloadRecord, shares: SharePort): Promise<boolean> {
   const isSame = ({ manifestHash }: ServableShare) => Buffer.compare(manifestHash, record.manifestHash) === 0;
-  const share = shares.copiesAt(record, record.destination).find(isSame);
+  const copies = shares.copiesAt(record, record.destination);
+  // An edit that was published has replaced the download's share.
+  for (const copy of copies) if (!isSame(copy) && (await compareShare(copy)) === 'intact') return true;
+
+  const share = copies.find(isSame);
   const files = share?.tree ? readTreeIndex(share.tree).files : share ? [{ path: '', mtimeNs: share.mtimeNs }] : [];
   for (const { path, mtimeNs } of files) {
     const found = await lstat(join(record.destination, path), { bigint: true }).catch(() => null);

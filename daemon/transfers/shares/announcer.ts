@@ -143,22 +143,26 @@ async function publish(
   record: ShareRecord,
   signal: AbortSignal,
 ): Promise<boolean> {
-  // It must not be published after its `stop_share`.
-  if (signal.aborted || !shares.shareOf(record)) return true;
+  // Checked after each wait: it must not be published after its `stop_share`, nor end its name's next version.
+  const hasEnded = (): boolean => !shares.shareOf(record);
+  if (signal.aborted || hasEnded()) return true;
   const ofFile = { group_id: record.groupId, file_name: record.fileName };
   const settings = { session: session.token, signal };
 
   try {
     const manifest = shares.manifestOf(record);
-    if (manifest && (await wasGroupRecreated(client, record, settings))) {
+    const isForEarlierGroup = manifest && (await wasGroupRecreated(client, record, settings));
+    if (hasEnded()) return true;
+    if (isForEarlierGroup) {
       log.warn({ group: record.groupId, file: record.fileName }, 'a file was meant for an earlier group of that name');
       shares.release(record);
       return true;
     }
     if (manifest) await client.command('share_file', { ...ofFile, manifest }, settings);
-    shares.markAnnounced(record, session.token);
+    if (!hasEnded()) shares.markAnnounced(record, session.token);
     return true;
   } catch (error) {
+    if (hasEnded()) return true;
     const { code, message } = toMtError(error);
     if (code === 'ALREADY_SHARED') {
       shares.markAnnounced(record, session.token);

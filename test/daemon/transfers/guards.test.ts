@@ -16,6 +16,7 @@ import { PeerServer } from '../../../daemon/network/peer/serve/peer-server.ts';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
 import { MovedShareFinder } from '../../../daemon/transfers/shares/integrity/finder.ts';
 import { Repairer } from '../../../daemon/transfers/shares/integrity/repairer.ts';
+import { ShareScrub } from '../../../daemon/transfers/shares/integrity/share-scrub.ts';
 import { stagingName } from '../../../daemon/tree-downloads/plan/choose-root.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { Leecher } from '../../harness/hostile-leecher.ts';
@@ -199,6 +200,25 @@ serving('a repair writes nothing into a new version that was uploaded while its 
   safety.is(ann.read('notes'), 'later version');
 });
 
+serving('a running scrub finds no damage in a next version that has the same size and mtime', async () => {
+  withWholeTime(ann.write('notes', 'first version'));
+  await ann.upload('notes');
+  const { shares } = ann.daemon.context;
+  const notes = { groupId: team.groupId, fileName: 'notes' };
+  // The first pass compares the old manifest with the new bytes.
+  let uploaded = null;
+  const firstPass = async () => {
+    if (!uploaded) editInvisibly(ann.path('notes'), 'later');
+    uploaded ??= await ann.upload('notes', { replace: true });
+    return false;
+  };
+  const passes = [firstPass, async () => true];
+  const checker = { startPass: () => passes.shift() };
+  const scrub = new ShareScrub({ shares, checker, repairer: { retry() {} }, log: pino({ level: 'silent' }) });
+  const result = await scrub.scrubNow(notes, { signal: new AbortController().signal, onProgress: () => {} });
+  assert.equal([result.damaged, passes.length], [0, 0]);
+});
+
 serving('a search that finds a moved file does not change the path of its next version', async () => {
   await ann.publish('notes', 'first version');
   const { shares, hasher } = ann.daemon.context;
@@ -257,7 +277,12 @@ serving('a shared directory sends no byte of a file that was edited', async () =
 downloading('a destination that already has the requested earlier version is shared beside the newest', async () => {
   for (const text of ['first', 'second']) await ann.publish('notes', text);
   await bob.download('notes');
-  const result = await bob.download('notes', { destination: bob.write('old', 'first'), version: 1, update: true });
+  // Only the group's own folder takes a file over.
+  const other = { group_id: `other-${team.groupId}` };
+  const destination = bob.write('other/old', 'first');
+  await bob.call('create_group', other);
+  await bob.call('sync', { ...other, path: bob.path('other') });
+  const result = await bob.download('notes', { destination, version: 1, update: true });
   assert.is(result.up_to_date, true);
 
   const { versions } = await ann.call('list_versions', file('notes'));

@@ -7,6 +7,7 @@ import { decodeManifest } from '../../../../codec/content/manifest.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../../codec/ids.ts';
 import { sameFile } from '../../../base/system/file-identity.ts';
+import { sameBytes } from '../../../base/system/same-bytes.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { PieceFile } from '../../../storage/disk/piece-file.ts';
@@ -242,9 +243,9 @@ function isNoted({ files }: Shares, record: ShareRecord, piece: number, isRight:
   return (files.corruptPiecesOf(record)?.has(piece) ?? false) === !isRight;
 }
 
-/** Reports whether it is the same user's share, with the same path and identity. */
+/** Reports whether it is the same user's share, with the same content and identity. */
 function isSameShare(a: ShareRecord, b: ShareRecord): boolean {
-  return a.userId === b.userId && sameFile(a, b) && a.tree === b.tree;
+  return a.userId === b.userId && sameBytes(a.manifestHash, b.manifestHash) && sameFile(a, b) && a.tree === b.tree;
 }
 
 function lostError({ path }: ShareRecord, problem: 'missing' | 'changed'): MtError {

@@ -193,6 +193,24 @@ testOrSkip(
   },
 );
 
+testOrSkip(
+  test,
+  'an edit that was published as the next version is not taken for the damage of a power loss',
+  mayBeRemote(tmpdir()) ? 'a daemon locks its database exclusively here' : null,
+  async (context) => {
+    const { bob, world } = context;
+    const mine = Buffer.concat([Buffer.from('mine'), context.content.subarray(4)]);
+    writeFileSync(bob.path('file'), mine);
+    const published = { ...identityOf(statSync(bob.path('file'), { bigint: true })), path: bob.path('file') };
+    const { encoded } = world.files.get('file')!;
+    bob.shares.set('file', { ...FILE, ...published, manifest: encoded, manifestHash: Buffer.alloc(32, 2) });
+    setBack(context, 'complete', 'another');
+    await bob.start();
+    await until('it is settled', () => isSettled(bob));
+    assert.ok(bob.read('file').equals(mine));
+  },
+);
+
 test('power lost in the middle: pieces that were not synced are hashed before they count', async (context) => {
   const { bob, content } = context;
   const map = setBack(context, 'downloading', null);

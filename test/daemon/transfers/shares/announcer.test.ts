@@ -5,7 +5,9 @@ import { MtError } from '../../../../codec/errors.ts';
 import { REPORTED_COPIES_MAX } from '../../../../codec/tracker/copy-reports.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../../../codec/wire/rpc.ts';
+import { ShareTable } from '../../../../daemon/storage/database/share-table.ts';
 import { announceShares } from '../../../../daemon/transfers/shares/announcer.ts';
+import { newShareRecord } from '../../../../daemon/transfers/shares/records.ts';
 import { ALICE, cleanUp, daemon, log, share, temporary, tracker } from './sharing.ts';
 
 const test = suite('announcer');
@@ -73,6 +75,44 @@ test('a share that ends while an earlier batch is sent is not announced', async 
   });
   await announce();
   assert.is(named.length, REPORTED_COPIES_MAX + 2);
+});
+
+/** Returns a daemon with one share that an earlier session could not publish. */
+async function withPendingShare(handlers: Partial<Handlers<TrackerApi>>) {
+  const directory = temporary();
+  const one = await tracker(handlers);
+  const before = daemon(directory, [{ host: '127.0.0.1', port: 1 }]);
+  const file = share(directory);
+  const record = newShareRecord(file, { userId: ALICE.userId, published: false, announced: null });
+  new ShareTable(before.db).put(record, file.manifest);
+  await before.close();
+  const { client, shares } = daemon(directory, [one.address]);
+  const announce = () => announceShares({ client, shares, log }, ALICE, new AbortController().signal);
+  return { shares, file, announce, requests: one.requests };
+}
+
+test('a pending share that ends while its group is checked is not published', async () => {
+  const { shares, announce, requests } = await withPendingShare({ share_file: () => ({ new_file: true }) });
+  const manifestOf = shares.manifestOf.bind(shares);
+  shares.manifestOf = (record) => {
+    queueMicrotask(() => shares.release(record));
+    return manifestOf(record);
+  };
+  await announce();
+  assert.is(requests.length, 0);
+});
+
+test("the refusal of a pending share does not end that name's next version", async () => {
+  const manifestHash = Buffer.alloc(32, 2);
+  const { shares, file, announce } = await withPendingShare({
+    share_file: () => {
+      shares.becomeVersion({ ...file, manifestHash }, ALICE.token);
+      return refuses('FILE_EXISTS')();
+    },
+    report_copies: () => RECORDED,
+  });
+  await announce();
+  assert.ok(shares.shareOf({ ...file, manifestHash }));
 });
 
 test.run();
