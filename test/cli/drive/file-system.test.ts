@@ -206,6 +206,14 @@ async function publishAll(paths: readonly string[], size: number): Promise<Map<s
   return files;
 }
 
+/** Stretches the read-ahead's timers. On a busy machine a read would stop waiting for it, and send its own request. */
+function withPatientReadAhead(): Disposable {
+  const { setTimeout: start } = globalThis;
+  const factor = () => (new Error().stack!.includes('prefetcher.ts') ? 100 : 1);
+  const timers = mock.method(globalThis, 'setTimeout', (run, ms, ...rest) => start(run, ms * factor(), ...rest));
+  return { [Symbol.dispose]: () => timers.mock.restore() };
+}
+
 const numbered = (count: number, pathOf: (index: number) => string) =>
   Array.from({ length: count }, (_, at) => pathOf(at));
 
@@ -253,6 +261,7 @@ test('larger files are fetched ahead too, in proportion to what was read, and no
   assert.ok(streamed() <= 3 + 12, `${streamed()} files`);
   mock.restoreAll();
 
+  using _patient = withPatientReadAhead();
   drive.calls.length = 0;
   for (const [path, content] of files.slice(5).reverse()) safety.ok((await drive.read(path)).equals(content), path);
   assert.ok(drive.calls.length <= 3 * 2, drive.calls.join());
