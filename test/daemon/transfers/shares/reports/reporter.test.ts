@@ -159,8 +159,10 @@ test("a removed file's missing download does not hide the copy in a folder's ver
 
   unplug('a');
   await check();
-  safety.equal(shares.shortfalls(), []);
-  assert.is(shares.shortfalls({ includesAway: true }).length, 1, 'the metric still counts the missing copy');
+  // Earlier tests have left missing files in their groups.
+  const rows = (options?) => shares.shortfalls(options).filter(({ group_id }) => group_id === team.groupId);
+  safety.equal(rows(), []);
+  assert.is(rows({ includesAway: true }).length, 1, 'the metric still counts the missing copy');
 
   plugIn('a');
   await bob.call('unsync', { ...group, yes: true });
