@@ -55,10 +55,7 @@ export interface CrowdReport {
 }
 
 const AT_ONCE = 24;
-/**
- * Of the 5 s after which a daemon forgets a silent peer: this process may be late, for its thousands make their keys in
- * it.
- */
+/** Well below the 5 s after which a daemon drops a silent peer, because this process may be late. */
 const SAY_ALIVE_MS = 1_500;
 const hello = encodeFrame('hello', encodeCbor({ versions: { min: 1, max: 99 }, hello: { role: 'daemon' } }));
 const ping = encodeFrame('ping', encodeCbor([0]));
@@ -82,7 +79,11 @@ const report = () => {
 setInterval(report, 250);
 process.stdin.resume().on('end', () => process.exit(0));
 
-const shared = await makeDaemonIdentity(Date.now());
+const isPeer = options.mode === 'peers' || options.mode === 'sponges';
+// All keys are made first. On a busy machine that work would delay the keepalives of those that are connected.
+const identities = await Promise.all(
+  Array.from({ length: isPeer ? options.count : 1 }, () => makeDaemonIdentity(Date.now())),
+);
 await Promise.all(
   Array.from({ length: AT_ONCE }, async () => {
     while (started < options.count) await enter(started++);
@@ -97,8 +98,7 @@ async function enter(index: number): Promise<void> {
     return settled(socket, (inside) => socket.once('connect', inside));
   }
   if (options.mode === 'writes' || options.mode === 'manifests') return writer(index, localAddress, options.mode);
-  const isPeer = options.mode === 'peers' || options.mode === 'sponges';
-  const identity = isPeer ? await makeDaemonIdentity(Date.now()) : shared;
+  const identity = identities[isPeer ? index : 0]!;
   const socket = connectTls(options.to, identity, localAddress);
   return settled(socket, (inside) => {
     if (options.mode === 'slow') return void socket.once('secureConnect', () => dribble(socket, hello, inside));
