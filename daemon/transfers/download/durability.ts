@@ -65,8 +65,9 @@ async function flushAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: st
 async function isEdited(record: DownloadRecord, shares: SharePort): Promise<boolean> {
   const isSame = ({ manifestHash }: ServableShare) => Buffer.compare(manifestHash, record.manifestHash) === 0;
   const copies = shares.copiesAt(record, record.destination);
-  // An edit that was published has replaced the download's share.
-  for (const copy of copies) if (!isSame(copy) && (await compareShare(copy)) === 'intact') return true;
+  // An edit that was published has replaced the download's share. A file may have been edited again since.
+  for (const copy of copies.filter((other) => !isSame(other)))
+    if (copy.tree ? (await compareShare(copy)) === 'intact' : copy.inode === record.inode) return true;
 
   const share = copies.find(isSame);
   const files = share?.tree ? readTreeIndex(share.tree).files : share ? [{ path: '', mtimeNs: share.mtimeNs }] : [];

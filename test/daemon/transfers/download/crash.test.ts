@@ -10,6 +10,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
@@ -204,6 +205,10 @@ testOrSkip(
     const published = { ...identityOf(statSync(bob.path('file'), { bigint: true })), path: bob.path('file') };
     const { encoded } = world.files.get('file')!;
     bob.shares.set('file', { ...FILE, ...published, manifest: encoded, manifestHash: Buffer.alloc(32, 2) });
+    // A further edit, which is not published.
+    mine.write('MINE');
+    writeFileSync(bob.path('file'), mine);
+    utimesSync(bob.path('file'), 2e9, 2e9);
     setBack(context, 'complete', 'another');
     await bob.start();
     await until('it is settled', () => isSettled(bob));
