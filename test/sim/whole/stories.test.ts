@@ -76,8 +76,6 @@ const STORIES = {
     'ann publish path=dl/a n=1; bob publish path=src/a n=2 force; ann be_removed; ann be_added; ann get name=a to=dl/a version=1 update',
   "an ended watch's file no longer counts after it is deleted under a name that was never published":
     'cat sync path=Team; ann watch path=Scan; ann write path=Scan/s n=1; cat snapshot label=s; cat rm path=Team/s; ann be_removed; ann mv path=Scan/s to=Scan/a; ann be_added; ann unwatch path=Scan; ann rm path=Scan/a',
-  "an ended watch's file that was renamed and never published counts only if it is served":
-    'cat sync path=Team; ann watch path=Scan; ann write path=Scan/s n=1; cat snapshot label=s; cat rm path=Team/s; ann be_removed; ann mv path=Scan/s to=Scan/a; ann be_added; ann unwatch path=Scan',
   'a first sync publishes no renamed copy of a purged item, whichever release has purged it':
     'ann sync_purged_copy n=1 early; bob sync_purged_copy n=2',
 };
