@@ -13,7 +13,7 @@ import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { dropUnflushed } from '../../storage/disk/resume.ts';
-import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
+import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';
 import { flushFile, isInPlace, recheckFinished } from './finish.ts';
@@ -65,12 +65,11 @@ async function flushAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: st
 async function isEdited(record: DownloadRecord, shares: SharePort): Promise<boolean> {
   const isSame = ({ manifestHash }: ServableShare) => Buffer.compare(manifestHash, record.manifestHash) === 0;
   const copies = shares.copiesAt(record, record.destination);
-  // An edit that was published has replaced the download's share. A file may have been edited again since.
-  for (const copy of copies.filter((other) => !isSame(other)))
-    if (copy.tree ? (await compareShare(copy)) === 'intact' : copy.inode === record.inode) return true;
-
   const share = copies.find(isSame);
-  const files = share?.tree ? readTreeIndex(share.tree).files : share ? [{ path: '', mtimeNs: share.mtimeNs }] : [];
+  // An edit that was published has replaced the download's share, and has the same inode.
+  if (!share) return copies.some(({ inode }) => inode === record.inode);
+
+  const files = share.tree ? readTreeIndex(share.tree).files : [{ path: '', mtimeNs: share.mtimeNs }];
   for (const { path, mtimeNs } of files) {
     const found = await lstat(join(record.destination, path), { bigint: true }).catch(() => null);
     if (found && found.mtimeNs > mtimeNs) return true;

@@ -31,6 +31,7 @@ import { scanTree } from '../../../../../daemon/storage/disk/tree/scan.ts';
 import { compareShare, readTreeIndex } from '../../../../../daemon/storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../../../daemon/storage/disk/tree/tree-source.ts';
 import { SMALL_SIZE_MAX } from '../../../../../daemon/storage/disk/tree/tree-thread.ts';
+import { recheckAndFlush } from '../../../../../daemon/transfers/download/durability.ts';
 import {
   flushTree,
   giveTreeFinalName,
@@ -305,6 +306,19 @@ test('what a power loss took from a finished directory is noticed, and nothing i
   await giveTreeFinalName(again);
   assert.is(await recheckTree(again, join(dir, 'map'), log), true);
   assert.is(existsSync(record.partPath), false);
+});
+
+test('a directory that was published and edited again stays in place after a power loss', async ({ dir, root }) => {
+  const { content, treeSize } = await contentOf(root);
+  const record = await unpack(downloaded(dir, content, treeSize));
+  await giveTreeFinalName(record);
+  const published = { ...(await shareOfTree(record)), manifestHash: Buffer.alloc(32, 2) };
+  writeFileSync(join(record.destination, 'a'), 'edited again');
+
+  const shares = { copiesAt: () => [published], reportChanged: () => {} };
+  const context = { mapPath: () => join(dir, 'map'), resources: { disk: { at: () => null } }, ports: { shares }, log };
+  assert.is(await recheckAndFlush(context, { record: { ...record, bootId: 'another' } }), 'safe');
+  assert.is(readFileSync(join(record.destination, 'a'), 'utf8'), 'edited again');
 });
 
 test('what a crash left of an earlier attempt is no part of the next', async ({ dir, root }) => {
