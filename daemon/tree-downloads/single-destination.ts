@@ -4,7 +4,7 @@
 import { accessSync, type BigIntStats, constants, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { decodeManifest } from '../../codec/content/manifest.ts';
-import { type MtError, nullOn } from '../../codec/errors.ts';
+import { MtError, nullOn } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
@@ -68,6 +68,25 @@ export class SingleDestination {
     if (share) await call.shares.checkFile(share);
     const request = (await namesEarlierCopy(typed, call)) ? { ...typed, no_target_directory: true } : typed;
     return new SingleDestination(request, call);
+  }
+
+  /**
+   * Refuses an earlier or a removed version at the file's own place in a folder. The folder would replace or delete it
+   * as soon as it arrived. @throws MtError DESTINATION_EXISTS
+   */
+  async refuseEarlierVersionInFolder(): Promise<void> {
+    const { version, ...name } = this.#selector;
+    const { shares, client, wait } = this.#call;
+    if (version === undefined || this.#path === null) return;
+    if (!shares.folders.owns(name.group_id, this.#path, pathOfFileName(name.file_name))) return;
+
+    const newest = await client.read('locate_file', name, wait).catch(nullOn('NO_SUCH_FILE'));
+    if (newest && sameBytes(newest.file.manifest_hash, (await this.#locate()).manifest_hash)) return;
+    throw new MtError(
+      'DESTINATION_EXISTS',
+      `${this.#path} is this file's place in a synced folder, which cannot keep an earlier version there`,
+      `Name a destination outside the folder. To bring it back for everybody, use mt restore_file with --version ${version}.`,
+    );
   }
 
   /** Corrects a dry run's steps if the gate would keep what they replace. */
@@ -186,10 +205,7 @@ export class SingleDestination {
     const result = upToDateResult(copy, version ?? wanted.version ?? 1);
     if (dry_run) return result;
     this.#call.trees.records.putFile(copy);
-    // In a folder, an earlier version is the user's edit. As a share, it would be replaced by the newest one.
-    const isInFolder = this.#call.shares.folders.owns(copy.groupId, copy.path, pathOfFileName(copy.fileName));
-    const added =
-      !(standing.isEarlier && isInFolder) && shareFor(copy.fileName, copy.manifestHash, content, this.#call);
+    const added = shareFor(copy.fileName, copy.manifestHash, content, this.#call);
     return { ...result, warning: added ? await this.#call.shares.addDownloaded(added, standing) : null };
   }
 

@@ -36,6 +36,7 @@ export async function downloadFile(
   const call = { ...ports, onProgress, isBulk };
   const destination = await SingleDestination.open(params, call);
   const download = async (): Promise<DownloadResult> => {
+    await destination.refuseEarlierVersionInFolder();
     if (await destination.mustBeFilled()) return await destination.fill();
     return await context.dataPlane.download(destination.request, {
       ...call,

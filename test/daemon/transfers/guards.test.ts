@@ -296,12 +296,33 @@ downloading("an earlier version that a user has put back into a folder stays tha
   for (const text of ['first', 'second']) await ann.publish('notes', text);
   await bob.call('wait_for_folder', group());
   await bob.call('sync', { ...group(), path: null, paused: true });
-  await bob.download('notes', { destination: bob.write('notes', 'first'), version: 1, update: true });
+  const request = { destination: bob.write('notes', 'first'), version: 1, update: true };
+  await failsWith('DESTINATION_EXISTS', bob.download('notes', request));
   await bob.call('sync', { ...group(), path: null, paused: false });
 
   // Bob may not publish an edit of Ann's file.
   await bob.call('wait_for_folder', group()).catch(nullOn('NEEDS_ATTENTION'));
   safety.is(bob.read('notes'), 'first');
+});
+
+downloading("an earlier or a removed version is refused at the file's own place in a folder", async () => {
+  await bob.call('sync', { ...group(), path: bob.path() });
+  for (const text of ['first', 'second']) {
+    await ann.publish('notes', text);
+    await until('the folder has it', () => fs.existsSync(bob.path('notes')) && bob.read('notes') === text);
+  }
+  const download = (version, name = 'notes') =>
+    bob.download('notes', { destination: bob.path(name), version, force: true, update: true });
+
+  await failsWith('DESTINATION_EXISTS', download(1));
+  assert.is(bob.read('notes'), 'second');
+  assert.is((await download(2)).state, 'complete');
+
+  await ann.call('remove_file', file('notes'));
+  await until('the folder has deleted it', () => !fs.existsSync(bob.path('notes')));
+  await failsWith('DESTINATION_EXISTS', download(2));
+  await download(2, 'old notes');
+  assert.is(bob.read('old notes'), 'second');
 });
 
 downloading('an earlier version does not replace the copy of the newest', async () => {
