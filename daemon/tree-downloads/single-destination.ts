@@ -76,9 +76,8 @@ export class SingleDestination {
    */
   async refuseEarlierVersionInFolder(): Promise<void> {
     const { version, ...name } = this.#selector;
-    const { shares, client, wait } = this.#call;
-    if (version === undefined || this.#path === null) return;
-    if (!shares.folders.owns(name.group_id, this.#path, pathOfFileName(name.file_name))) return;
+    const { client, wait, isPlaceInFolder } = this.#call;
+    if (version === undefined || this.#path === null || !isPlaceInFolder(name.file_name, this.#path)) return;
 
     const newest = await client.read('locate_file', name, wait).catch(nullOn('NO_SUCH_FILE'));
     if (newest && sameBytes(newest.file.manifest_hash, (await this.#locate()).manifest_hash)) return;

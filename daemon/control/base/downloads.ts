@@ -4,6 +4,7 @@ import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { PublicationEvent, SourceRow } from '../../../codec/control/download-fields.ts';
 import { MtError, nullOn } from '../../../codec/errors.ts';
+import { pathOfFileName } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { pathWithin } from '../../folder/disk/root.ts';
 import { markerPath, PRIVATE_DIRECTORY } from '../../folder/rules/ignore.ts';
@@ -39,6 +40,10 @@ export async function downloadPortsOf(
     requireIntended: (path) => {
       if (request.is_named === false) requireNoForeignFolder(path, groupId, records);
     },
+    isPlaceInFolder: (fileName, path) =>
+      records.some(
+        (record) => record.groupId === groupId && pathWithin(record.path, path) === pathOfFileName(fileName),
+      ),
     pathOfCopy: (fileName) => pathOfCopy(context, { groupId, fileName }),
   };
 }

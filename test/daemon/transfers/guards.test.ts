@@ -718,6 +718,22 @@ downloading('an overwritten version is no longer counted if a later one was here
   safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
 });
 
+stopping("an earlier version is refused at the file's own place in a folder that could not be started", async () => {
+  const before = await team.member('cat');
+  await team.nextGroup();
+  await before.call('sync', { ...group(), path: before.path() });
+  for (const text of ['first', 'second']) await ann.publish('notes', text);
+  await before.call('wait_for_folder', group());
+
+  const cat = await team.restart(before, () => {
+    for (const database of fs.globSync(join(team.dir, 'cat-data', 'folders', '*.sqlite')))
+      fs.writeFileSync(database, 'damaged');
+  });
+  assert.ok(await cat.daemon.context.folders.unstarted());
+  const request = { destination: cat.write('notes', 'first'), version: 1, update: true };
+  await failsWith('DESTINATION_EXISTS', cat.download('notes', request));
+});
+
 stopping(
   'a peer whose admission outlasts the daemon is refused, and causes no read of the closed database',
   async () => {
