@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { RULES_VERSION, RULES_VERSION_MIN } from '../../../codec/versions.ts';
+import { RULES_VERSION_MIN } from '../../../codec/versions.ts';
 import { LAST_RELEASE, unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
@@ -95,9 +95,14 @@ async function contentsOf(cluster: TestCluster, number: number, ann: TestClient,
   return { manifests, rows: rows.sort() };
 }
 
-async function followsNewRules(cluster: TestCluster, number: number): Promise<void> {
-  const isUpgraded = () => cluster.trackers.some(({ stderr }) => stderr.includes(`"version":${RULES_VERSION}`));
+/** Waits until a read that needs the newest rules works. An earlier start may have raised them, and logged that. */
+async function followsNewRules(cluster: TestCluster, number: number, ann: TestClient): Promise<void> {
+  const client = await cluster.client(number, ann.identity);
+  client.session = ann.session;
+  const plan = { group_id: 'unknown', from: 'g', role: 'member', except: [], as_operator: false, is_new: false };
+  const isUpgraded = async () => (await codeOf(client.read('plan_follow', plan))) === 'NO_SUCH_GROUP';
   await until('the new rules', isUpgraded, { timeoutMs: WAIT_MS });
+  client.close();
   const verified = await run(cluster, 'verify', '--data-dir', cluster.tracker(number).dataDir);
   safety.is(verified.code, 0, verified.stderr);
 }
@@ -154,7 +159,7 @@ for (const { version, fileCount, calls, stride } of [
           await tracker.kill();
           safety.ok(await start(), tracker.stderr);
           safety.equal(await contentsOf(cluster, 1, ann, hasTree), expected);
-          await followsNewRules(cluster, 1);
+          await followsNewRules(cluster, 1, ann);
           await tracker.kill();
         }
         safety.ok(crashCount > 0);
@@ -202,7 +207,7 @@ for (const [version, fileCount] of [[LAST_RELEASE, 100]] as const)
       await restart(2, PROGRAM);
       await restart(1, released, true);
       await restart(1, PROGRAM);
-      for (const { number } of cluster.trackers) await followsNewRules(cluster, number);
+      for (const { number } of cluster.trackers) await followsNewRules(cluster, number, ann);
       for (const { stderr } of cluster.trackers) safety.not.match(stderr, /damage|differs/);
     }));
 
