@@ -26,7 +26,7 @@ A path that ends with a slash fetches that subdirectory of the group once, into 
 
 A directory that was shared as one item is replaced as a whole. Its first download needs twice its size on the disk, and a later one needs room only for what has changed. If you have changed your copy, add --force, which keeps your copy as <name>.old. With -T, you can also fill an existing directory, such as a mounted volume.
 
-If you run the command inside the group's synced folder and name no destination, the file or directory is fetched into its own place there. It is also added to this computer's selection. Inside another group's folder, you must name the destination.`;
+If you run the command inside the group's synced folder, with neither a destination nor --version, the file or directory is fetched into its own place there. It is also added to this computer's selection. Inside another group's folder, you must name the destination.`;
   static override examples = [
     'mt download_file lab node.tar',
     {

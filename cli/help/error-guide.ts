@@ -259,7 +259,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   DESTINATION_EXISTS: {
     means: 'There is already a file of this name at the destination.',
     why: 'A download never replaces a file unless you ask for it.',
-    todo: 'Choose another destination, or replace the file with `--force`.',
+    todo: "Choose another destination, or replace the file with `--force`. Even `--force` puts no earlier version at the file's own place in a synced folder: use `mt restore_file --version` for that.",
   },
   INTERRUPTED: {
     means: 'You pressed Ctrl-C, or a signal ended the command.',

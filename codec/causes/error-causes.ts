@@ -80,7 +80,7 @@ export const ERROR_CAUSES = {
   // A file in a group.
   no_such_version: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('List its versions with: ', mt(`list_versions ${group}`, file))),
   version_lost: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('See who has which: ', mt(`list_versions ${group}`, file))),
-  file_removed: advised<'group' | 'file' | 'version'>(null, ({ group, file, version }, mt) => withCommand('Bring it back with: ', mt(`restore_file ${group}`, file), `. Or fetch it only for you: ${mt(`download_file ${group}`, file, { flags: `--version ${version}` })}`)),
+  file_removed: advised<'group' | 'file' | 'version'>(null, ({ group, file, version }, mt) => withCommand('Bring it back with: ', mt(`restore_file ${group}`, file), `. Or fetch it only for you: ${mt(`download_file ${group}`, file, { operand: '<destination_path>', flags: `--version ${version}` })}`)),
   file_exists: advised<'group' | 'file'>('Rename your file, or remove the other one first', ({ group, file }, mt) => withCommand('Rename your file, or remove the other one first: ', mt(`remove_file ${group}`, file))),
   replaced_meanwhile: titled<'group' | 'file' | 'user'>(({ file, user }) => `${user} has published a newer version of "${file}" meanwhile`, 'Look at it first', { suggestion: ({ group, file }, mt) => withCommand('Look at it first: ', mt(`download_file ${group}`, file, { operand: '<destination_path>' }), '. Or replace it all the same, with --force.') }),
   name_reused: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('For an earlier version of that one: ', mt(`restore_file ${group}`, file, { flags: '--version <number>' }))),

@@ -79,8 +79,9 @@ export class SingleDestination {
     const { client, wait, isPlaceInFolder } = this.#call;
     if (version === undefined || this.#path === null || !isPlaceInFolder(name.file_name, this.#path)) return;
 
+    const wanted = await this.#locate();
     const newest = await client.read('locate_file', name, wait).catch(nullOn('NO_SUCH_FILE'));
-    if (newest && sameBytes(newest.file.manifest_hash, (await this.#locate()).manifest_hash)) return;
+    if (newest && sameBytes(newest.file.manifest_hash, wanted.manifest_hash)) return;
     throw new MtError(
       'DESTINATION_EXISTS',
       `${this.#path} is this file's place in a synced folder, which cannot keep an earlier version there`,
@@ -204,7 +205,9 @@ export class SingleDestination {
     const result = upToDateResult(copy, version ?? wanted.version ?? 1);
     if (dry_run) return result;
     this.#call.trees.records.putFile(copy);
-    const added = shareFor(copy.fileName, copy.manifestHash, content, this.#call);
+    // In a watch, an earlier version is the user's edit. As a share, it would count as published already.
+    const isWatched = this.#call.shares.folders.owns(copy.groupId, copy.path, pathOfFileName(copy.fileName));
+    const added = !(standing.isEarlier && isWatched) && shareFor(copy.fileName, copy.manifestHash, content, this.#call);
     return { ...result, warning: added ? await this.#call.shares.addDownloaded(added, standing) : null };
   }
 

@@ -8,7 +8,7 @@ import { pathOfFileName } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { pathWithin } from '../../folder/disk/root.ts';
 import { markerPath, PRIVATE_DIRECTORY } from '../../folder/rules/ignore.ts';
-import type { FolderRecord } from '../../folder/rules/settings.ts';
+import { type FolderRecord, isReceiver } from '../../folder/rules/settings.ts';
 import { SourceTally } from '../../network/flow/source-tally.ts';
 import { statOrNull } from '../../tree-downloads/base/inspect.ts';
 import type { DownloadPorts } from '../../tree-downloads/base/ports.ts';
@@ -23,7 +23,8 @@ export async function downloadPortsOf(
   const { client, copies, shares, hasher, trees, folders } = context;
   const groupId = request.group_id;
   // A folder that could not be started publishes later.
-  const records = (await folders.unstarted())?.records ?? (await folders.active()).map(({ record }) => record);
+  const unstarted = await folders.unstarted();
+  const records = unstarted?.records ?? (await folders.active()).map(({ record }) => record);
   return {
     groupId,
     client,
@@ -40,10 +41,13 @@ export async function downloadPortsOf(
     requireIntended: (path) => {
       if (request.is_named === false) requireNoForeignFolder(path, groupId, records);
     },
-    isPlaceInFolder: (fileName, path) =>
-      records.some(
-        (record) => record.groupId === groupId && pathWithin(record.path, path) === pathOfFileName(fileName),
-      ),
+    isPlaceInFolder: (fileName, path) => {
+      const asPath = pathOfFileName(fileName);
+      const receiver = records.find((record) => record.groupId === groupId && isReceiver(record));
+      if (!receiver || pathWithin(receiver.path, path) !== asPath) return false;
+      // Only a running folder knows which paths it ignores.
+      return unstarted !== null || folders.owns(groupId, path, asPath);
+    },
     pathOfCopy: (fileName) => pathOfCopy(context, { groupId, fileName }),
   };
 }

@@ -23,7 +23,7 @@ export interface DownloadPorts extends Hashing {
   readonly folderRoots: readonly string[];
   /** Called before anything is written to the copy's path. @throws MtError USAGE if the user must name that place. */
   requireIntended(path: string): void;
-  /** Reports whether the path is the file's own place in a folder of the group, whether or not that folder runs. */
+  /** Reports whether the path is where a folder receives the group's file, whether or not that folder runs. */
   isPlaceInFolder(fileName: string, path: string): boolean;
   /** Returns where a folder or a single share has some version of the group's file. */
   pathOfCopy(fileName: string): string | undefined;

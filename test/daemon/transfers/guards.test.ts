@@ -321,9 +321,47 @@ downloading("an earlier or a removed version is refused at the file's own place 
   await ann.call('remove_file', file('notes'));
   await until('the folder has deleted it', () => !fs.existsSync(bob.path('notes')));
   await failsWith('DESTINATION_EXISTS', download(2));
+  await failsWith('NO_SUCH_FILE', bob.download('unknown', { version: 1 }));
   await download(2, 'old notes');
   assert.is(bob.read('old notes'), 'second');
 });
+
+downloading('an earlier version may go to its own place in a watch, or where a folder ignores it', async () => {
+  // Each version has its own path, so that Ann can still serve the first.
+  const publishVersions = async () => {
+    for (const text of ['first', 'second']) {
+      fs.mkdirSync(ann.path(text));
+      await ann.publish(`${text}/notes`, text);
+    }
+  };
+  await publishVersions();
+  await bob.call('watch', { ...group(), path: bob.path(), yes: true });
+  await bob.download('notes', { version: 1 });
+  assert.is(bob.read('notes'), 'first');
+
+  await team.nextGroup();
+  await bob.call('sync', { ...group(), path: bob.path() });
+  await bob.call('ignore', { ...group(), add: ['notes'], remove: [], local: true });
+  await publishVersions();
+  await bob.download('notes', { version: 1 });
+  await bob.call('wait_for_folder', group());
+  assert.is(bob.read('notes'), 'first');
+});
+
+downloading(
+  'an earlier version that a user has put back into a watch is published, also after a download',
+  async () => {
+    const versionOf = async () => (await bob.call('list_files', group())).files[0]?.version;
+    await ann.call('watch', { ...group(), path: ann.path(), yes: true });
+    for (const [index, text] of ['first', 'second'].entries()) {
+      ann.write('notes', text);
+      await until('it is published', async () => (await versionOf()) === index + 1);
+    }
+
+    await ann.download('notes', { destination: ann.write('notes', 'first'), version: 1, update: true });
+    await until('the edit is published', async () => (await versionOf()) === 3);
+  },
+);
 
 downloading('an earlier version does not replace the copy of the newest', async () => {
   await ann.publish('plan', 'first');

@@ -161,7 +161,7 @@ test('the error for a missing version or a removed file suggests commands with i
   ok(world.run('alice', 'remove_file', file));
   assert.match(
     String(advice()),
-    "mt restore_file g 'a plan'. Or fetch it only for you: mt download_file g 'a plan' --version 1",
+    "mt restore_file g 'a plan'. Or fetch it only for you: mt download_file g 'a plan' <destination_path> --version 1",
   );
 });
 

@@ -10,14 +10,14 @@ const test = suite("trackers' suggestions");
 
 test('names are quoted for this system, and flags come before --', () => {
   const cases: [string, System, string, string][] = [
-    ['a.txt', 'linux', 'a.txt', 'a.txt --version 2'],
-    ["it's", 'linux', `'it'\\''s'`, `'it'\\''s' --version 2`],
-    ['-draft.txt', 'linux', '-- -draft.txt', '--version 2 -- -draft.txt'],
-    ['=ls', 'linux', "'=ls'", "'=ls' --version 2"],
-    ['a\u202egpj', 'linux', "'a\\u202egpj'", "'a\\u202egpj' --version 2"],
-    ['a b', 'windows', '"a b"', '"a b" --version 2'],
-    ['a,b.txt', 'windows', '"a,b.txt"', '"a,b.txt" --version 2'],
-    ["it's $(calc)", 'windows', "'it''s $(calc)'", "'it''s $(calc)' --version 2"],
+    ['a.txt', 'linux', 'a.txt', 'a.txt <destination_path> --version 2'],
+    ["it's", 'linux', `'it'\\''s'`, `'it'\\''s' <destination_path> --version 2`],
+    ['-draft.txt', 'linux', '-- -draft.txt', '--version 2 -- -draft.txt <destination_path>'],
+    ['=ls', 'linux', "'=ls'", "'=ls' <destination_path> --version 2"],
+    ['a\u202egpj', 'linux', "'a\\u202egpj'", "'a\\u202egpj' <destination_path> --version 2"],
+    ['a b', 'windows', '"a b"', '"a b" <destination_path> --version 2'],
+    ['a,b.txt', 'windows', '"a,b.txt"', '"a,b.txt" <destination_path> --version 2'],
+    ["it's $(calc)", 'windows', "'it''s $(calc)'", "'it''s $(calc)' <destination_path> --version 2"],
   ];
   const sentence = (first: string, second: string) =>
     `Bring it back with: mt restore_file lab ${first}. Or fetch it only for you: mt download_file lab ${second}`;
