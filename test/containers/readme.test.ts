@@ -20,8 +20,9 @@ const test = suite('containers: readme');
 
 testOrSkip(test, "the manual's commands for three machines work as written", reason, async () => {
   const blocks = shellBlocks('docs/operate/trackers.md', '## Three machines');
-  assert.is(blocks.length, 6, 'pack, install, key, copy, trackers, a user');
-  const [pack, install, key, copy, trackers, user] = blocks as [
+  assert.is(blocks.length, 7, 'pack, install, key, copy, trackers, a user, invitations');
+  const [pack, install, key, copy, trackers, user, invitations] = blocks as [
+    string[],
     string[],
     string[],
     string[],
@@ -64,6 +65,7 @@ testOrSkip(test, "the manual's commands for three machines work as written", rea
     assert.not.match(shown, /^broken /m);
 
     await syncedFolder(machines);
+    for (const line of invitations) assert.match(machines.type(TRACKERS[0]!, line), /invit/i);
 
     // What it was all for.
     machines.kill(TRACKERS[0]!);
