@@ -22,10 +22,12 @@ export interface ServableShare extends FileRef {
    * unknown, or if the file was downloaded.
    */
   readonly groupMadeAt?: number | null;
+  /** When the reading of a user's file began, in Unix ms. Absent if the daemon has just written or moved the file. */
+  readonly comparedAtMs?: number;
 }
 
 /** A share without its manifest, which is large. */
-export type LocalVersion = Omit<ServableShare, 'manifest'>;
+export type LocalVersion = Omit<ServableShare, 'manifest' | 'comparedAtMs'>;
 
 /** What the registry keeps in memory. */
 export interface ShareRecord extends LocalVersion {
@@ -36,7 +38,7 @@ export interface ShareRecord extends LocalVersion {
   readonly announced: string | null;
   /** A bitfield of corrupt pieces, or null. */
   readonly corrupt: Uint8Array | null;
-  /** When the last complete scrub ended, in Unix ms; 0 if never. */
+  /** The last complete comparison has seen every write up to this time, in Unix ms; 0 if there was none. */
   readonly scrubbedAtMs: number;
   /** The piece at which an interrupted scrub continues. */
   readonly scrubNext: number;

@@ -6,6 +6,17 @@ import { join } from 'node:path';
 import type { ShareChange, ShareRecord } from '../../storage/database/share-table.ts';
 import { readTreeIndex, withIdentity } from '../../storage/disk/tree/tree-index.ts';
 
+/** Linux stamps a write with the time of its last timer tick, which is up to this long ago. */
+const KERNEL_TICK_MS = 10;
+
+/**
+ * Returns the time to record for a comparison that begins now, in Unix ms. Every later write has a later ctime. The
+ * time of the comparison's end would hide an edit of a part that was already read.
+ */
+export function comparisonStartMs(): number {
+  return Date.now() - KERNEL_TICK_MS - 1;
+}
+
 /**
  * Finds a file of the share whose ctime is later than its mtime and than the last full comparison.
  * @param range the part of the content that differs.

@@ -68,18 +68,22 @@ export function newShareRecord(
   share: ServableShare,
   known: Pick<ShareRecord, 'userId' | 'published' | 'announced'>,
 ): ShareRecord {
-  const { manifest, ...rest } = share;
-  return { tree: null, ...rest, ...known, ...verifiedScrubState() };
+  const { manifest, comparedAtMs, ...rest } = share;
+  return { tree: null, ...rest, ...known, ...verifiedScrubState(comparedAtMs) };
 }
 
 /** Returns the scrub state of a share that was just verified completely. */
-export function verifiedScrubState() {
-  return { corrupt: null, scrubbedAtMs: Date.now(), scrubNext: 0 };
+function verifiedScrubState(comparedAtMs = Date.now()): Pick<ShareRecord, 'corrupt' | 'scrubbedAtMs' | 'scrubNext'> {
+  return { corrupt: null, scrubbedAtMs: comparedAtMs, scrubNext: 0 };
 }
 
+/** A path that was found to have a share's content. */
+export type VerifiedCopy = Pick<ServableShare, 'path' | 'inode' | 'sizeBytes' | 'mtimeNs' | 'tree' | 'comparedAtMs'>;
+
 /** Returns the change to a share whose content is now at another path. */
-export function relocationChangeOf({ path, inode, sizeBytes, mtimeNs, tree = null }: ServableShare): ShareChange {
-  return { path, inode, sizeBytes, mtimeNs, tree, ...verifiedScrubState() };
+export function relocationChangeOf(copy: VerifiedCopy): ShareChange {
+  const { path, inode, sizeBytes, mtimeNs, tree = null, comparedAtMs } = copy;
+  return { path, inode, sizeBytes, mtimeNs, tree, ...verifiedScrubState(comparedAtMs) };
 }
 
 /** Reports whether a downloaded version is kept as an earlier copy beside the share `known`. */

@@ -4,7 +4,6 @@
 import { isMtError, notLoggedIn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../../codec/limits.ts';
-import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { untilDiskAnswers } from '../../base/system/network-disks.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { SharePort, VersionStatus } from '../../network/flow/ports.ts';
@@ -25,7 +24,7 @@ import { type SpareCopy, SpareCopyTable } from '../../storage/database/spare-cop
 import { FILE_IS_GONE, notSharedHere, unrecordedDownloadWarning, unreportedStopError } from './errors.ts';
 import { type FileCheck, type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
-import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, verifiedScrubState } from './records.ts';
+import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, type VerifiedCopy } from './records.ts';
 import type { Mark } from './reports/marks.ts';
 import { CopyReporter } from './reports/reporter.ts';
 import type { SenderDeps } from './reports/sender.ts';
@@ -356,14 +355,14 @@ export class Shares implements SharePort, OutboxOwner {
   }
 
   /** Serves the share from a new path, or with new stat data, after its content was verified. */
-  relocate(file: LocalVersion, path: string, identity: FileIdentity, tree: Uint8Array | null = null): void {
+  relocate(file: LocalVersion, copy: VerifiedCopy): void {
     const record = this.shareOf(file);
     // Another version may have taken the name during the verification.
     if (!record) return;
-    this.#move(record, { path, ...identity, tree, ...verifiedScrubState() });
+    this.#move(record, relocationChangeOf(copy));
     // A verified path is no disk that comes and goes, so it counts at once.
     if (this.reports.isAway(record)) this.reports.mark([record]);
-    this.folders.onShared(file.groupId, path);
+    this.folders.onShared(file.groupId, copy.path);
   }
 
   /** Serves the share from another copy. Even a missing one stays a spare, because its disk may return. */

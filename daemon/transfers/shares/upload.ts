@@ -23,7 +23,7 @@ import { isOsMetadata } from '../../storage/disk/tree/metadata.ts';
 import type { Skips } from '../../storage/disk/tree/scan.ts';
 import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
-import { findHiddenEdit } from './hidden-edits.ts';
+import { comparisonStartMs, findHiddenEdit } from './hidden-edits.ts';
 import { RECORD_MS_MAX, type Shares } from './registry.ts';
 import { hashUpload, openUpload, skipsLike, type UploadSource } from './upload-source.ts';
 
@@ -154,6 +154,7 @@ export class Uploads {
       return { fileName, manifest: decodeManifest(copy.manifest), newFile: false, version };
     }
 
+    const comparedAtMs = comparisonStartMs();
     const manifest = await this.#hash(source, request, `${groupId}/${fileName}`);
     await source.requireUnchanged();
     const encoded = encodeManifest(manifest);
@@ -161,11 +162,12 @@ export class Uploads {
     if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
     const isNewContent = !listed || !sameBytes(listed.manifest_hash, hash);
     if (tree && isNewContent) request.checkEntries?.(path, decodeTree(readTreeIndex(tree).document).entries);
-    const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
+    const onDisk = { path, ...identity, tree, comparedAtMs };
+    const share = { ...file, ...onDisk, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
 
     // Another user may have logged in meanwhile, and must not get this share.
     if (this.#shares.session?.userId !== userId) throw notLoggedIn();
-    return await this.#publish(share, { source, manifest, listed, known }, request);
+    return await this.#publish(share, { manifest, listed, known }, request);
   }
 
   /**
@@ -174,11 +176,11 @@ export class Uploads {
    */
   async #publish(
     share: ServableShare,
-    found: { source: UploadSource; manifest: Manifest; listed: FileInfo | null; known: ShareRecord | null },
+    found: { manifest: Manifest; listed: FileInfo | null; known: ShareRecord | null },
     request: UploadRequest,
   ): Promise<UploadResult> {
     const { fileName, path, manifestHash: hash } = share;
-    const { source, manifest, listed, known } = found;
+    const { manifest, listed, known } = found;
     const { mode, inFolder, timeoutMs } = request;
     const isReplacing = mode !== 'add';
     // The share of this name may have been added or removed during hashing.
@@ -196,8 +198,10 @@ export class Uploads {
     }
 
     const version = listed?.version ?? 1;
-    if (nowKnown && !(sharesOtherContent && isReplacing))
-      return { ...(await this.#relocate(nowKnown, { source, hash, manifest })), version };
+    if (nowKnown && !(sharesOtherContent && isReplacing)) {
+      await this.#relocate(nowKnown, share);
+      return { fileName: nowKnown.fileName, manifest, newFile: false, version };
+    }
 
     const { newFile } = await this.#shares.publish(share, timeoutMs);
     return { fileName, manifest, newFile, version };
@@ -237,15 +241,10 @@ export class Uploads {
   }
 
   /** Serves an existing share from the uploaded path. @throws MtError FILE_EXISTS, ALREADY_SHARED */
-  async #relocate(
-    known: ShareRecord,
-    found: { source: UploadSource; hash: Uint8Array; manifest: Manifest },
-  ): Promise<Omit<UploadResult, 'version'>> {
-    if (!Buffer.from(known.manifestHash).equals(found.hash)) throw fileExists(known, found.source.path);
-    const { path, identity, tree } = found.source;
-    if (known.path === path && (await compareShare(known)) === 'intact') throw alreadyShared(known);
-    this.#shares.relocate(known, path, identity, tree);
-    return { fileName: known.fileName, manifest: found.manifest, newFile: false };
+  async #relocate(known: ShareRecord, found: ServableShare): Promise<void> {
+    if (!sameBytes(known.manifestHash, found.manifestHash)) throw fileExists(known, found.path);
+    if (known.path === found.path && (await compareShare(known)) === 'intact') throw alreadyShared(known);
+    this.#shares.relocate(known, found);
   }
 
   async #hash(source: UploadSource, request: UploadRequest, key: string): Promise<Manifest> {

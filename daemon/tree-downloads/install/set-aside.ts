@@ -154,8 +154,7 @@ export function followCopies({ hash, inode }: Candidate, place: Partial<HashedCo
       const share = shares.find({ groupId, fileName }, manifestHash);
       if (share?.inode !== inode) continue;
       const moved = { ...share, ...place };
-      const identity = { inode: moved.inode, sizeBytes: moved.sizeBytes, mtimeNs: moved.mtimeNs };
-      if (shares.shareOf(share)) shares.relocate(share, moved.path, identity, moved.tree);
+      if (shares.shareOf(share)) shares.relocate(share, moved);
       else shares.versions.add(moved);
     }
   }

@@ -5,6 +5,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { mock } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -14,7 +15,9 @@ import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files
 import { TicketBearers } from '../../../daemon/network/peer/auth/ticket-bearers.ts';
 import { PeerServer } from '../../../daemon/network/peer/serve/peer-server.ts';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
+import { comparisonStartMs } from '../../../daemon/transfers/shares/hidden-edits.ts';
 import { MovedShareFinder } from '../../../daemon/transfers/shares/integrity/finder.ts';
+import { relocateOne } from '../../../daemon/transfers/shares/integrity/relocate.ts';
 import { Repairer } from '../../../daemon/transfers/shares/integrity/repairer.ts';
 import { ShareScrub } from '../../../daemon/transfers/shares/integrity/share-scrub.ts';
 import { stagingName } from '../../../daemon/tree-downloads/plan/choose-root.ts';
@@ -97,6 +100,74 @@ uploading('a file or directory that changes while it is hashed is not published'
     await failsWith('INVALID_ARGUMENT', ann.upload(name));
   }
   safety.equal(await listed(), []);
+});
+
+/** Scrubs Ann's share from its saved position on, and awaits `afterReading` when its last piece has matched. */
+async function scrubShare(fileName: string, afterReading: () => unknown = () => {}): Promise<void> {
+  const { shares } = ann.daemon.context;
+  const record = shares.record({ groupId: team.groupId, fileName });
+  const isLast = (piece) => piece === shares.files.pieceCount(record) - 1;
+  const matches = async (piece) => {
+    if (isLast(piece)) await afterReading();
+    return true;
+  };
+  const scrub = new ShareScrub({ shares, checker: { startPass: () => matches }, repairer: { retry() {} } });
+  scrub.requestFullScrub();
+  const next = () => scrub.next({ bytesPerS: 0, intervalMs: 0 });
+  let due = next();
+  while (due.groupId !== team.groupId) due = next();
+  await due.scrub({ onProgress: () => {} });
+}
+
+/** Each reads the whole of Ann's file, and awaits `edit` after its first bytes were read. */
+const COMPARISONS: Record<string, (name: string, edit: () => Promise<void>) => Promise<unknown>> = {
+  'an upload': (name, edit) => {
+    afterHashing(edit);
+    return ann.upload(name);
+  },
+  'a relocation': async (name, edit) => {
+    await ann.upload(name);
+    afterHashing(edit);
+    const share = { file: { groupId: team.groupId, fileName: name }, path: ann.path(name) };
+    await relocateOne(ann.daemon.context, { ...share, signal: new AbortController().signal, onProgress: () => {} });
+  },
+  'a search': async (name, edit) => {
+    await ann.upload(name);
+    const { shares, hasher } = ann.daemon.context;
+    const checker = { matches: async () => true };
+    const finder = new MovedShareFinder({ shares, hasher, checker, log: pino({ level: 'silent' }) });
+    afterHashing(edit);
+    assert.ok(await finder.adopt(shares.record({ groupId: team.groupId, fileName: name }), ann.path(name)));
+  },
+  'a scrub': async (name, edit) => {
+    await ann.upload(name);
+    await scrubShare(name, edit);
+  },
+  'the pause of a scrub': async (name, edit) => {
+    await ann.upload(name);
+    const { shares } = ann.daemon.context;
+    shares.change(shares.record({ groupId: team.groupId, fileName: name }), { scrubNext: 1 });
+    await edit();
+    await scrubShare(name);
+  },
+};
+for (const [comparison, compare] of Object.entries(COMPARISONS)) {
+  uploading(`--replace publishes an edit that kept size and mtime, made during ${comparison}`, async () => {
+    withWholeTime(ann.write('song', randomBytes(1_000_000)));
+    await compare('song', async () => {
+      editInvisibly(ann.path('song'), 'new title');
+      // The comparison of a large file goes on for long after the edit.
+      await sleep(30);
+    });
+    safety.is((await ann.upload('song', { replace: true })).version, 2);
+  });
+}
+
+uploading('a write right after the start of a comparison has a later ctime', () => {
+  for (let number = 0; number < 200; number++) {
+    const startMs = comparisonStartMs();
+    assert.ok(fs.statSync(ann.write(String(number), ''), { bigint: true }).ctimeMs > startMs);
+  }
 });
 
 uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {

@@ -1406,6 +1406,27 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'changes while it is hashed'],
   },
   {
+    name: 'an upload hides an edit that was made while it read the file',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: 'tree, comparedAtMs }',
+    replace: 'tree }',
+    test: [TRANSFERS, 'made during an upload'],
+  },
+  {
+    name: 'a scrub hides an edit of a piece that it had read',
+    file: 'daemon/transfers/shares/integrity/share-scrub.ts',
+    find: 'scrubbedAtMs: beganAtMs',
+    replace: 'scrubbedAtMs: Date.now()',
+    test: [TRANSFERS, 'made during a scrub'],
+  },
+  {
+    name: 'a resumed scrub hides an edit from its pause',
+    file: 'daemon/transfers/shares/integrity/share-scrub.ts',
+    find: 'from === 0 || !(await findHiddenEdit(record))',
+    replace: 'true',
+    test: [TRANSFERS, 'made during the pause of a scrub'],
+  },
+  {
     name: 'a backup with the cluster key is published',
     file: 'daemon/transfers/shares/upload-source.ts',
     find: 'isKeyBackup(head.buffer)',

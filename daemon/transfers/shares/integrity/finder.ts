@@ -20,6 +20,7 @@ import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { matchTreeBySizes, piecesOf } from '../../../storage/disk/tree/same-tree.ts';
 import { compareShare, findChangedFile, readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../storage/disk/tree/tree-source.ts';
+import { comparisonStartMs } from '../hidden-edits.ts';
 import { sparesOf } from '../spares.ts';
 import { type Candidate, isSearchDue, rankCandidates, type SearchState } from './search-plan.ts';
 import type { MaintenanceContext } from './share-maintenance.ts';
@@ -104,9 +105,10 @@ export class MovedShareFinder {
     if (record.tree) return Boolean(await this.#isTreeAt(record, path));
     const candidate = await candidateAt(path);
     if (candidate?.identity.sizeBytes !== record.sizeBytes) return false;
+    const comparedAtMs = comparisonStartMs();
     if (!(await this.#isContent(record, candidate, shares.manifestOf(record)))) return false;
     this.forget(record);
-    shares.relocate(record, path, candidate.identity);
+    shares.relocate(record, { path, ...candidate.identity, comparedAtMs });
     log.info({ file: record.fileName, path }, 'the content of a shared file was found again');
     return true;
   }
@@ -198,6 +200,7 @@ export class MovedShareFinder {
     // This directory was found to differ, and has not changed since.
     if (this.#otherTrees.get(mismatchKey(record, path)) === seen) return null;
 
+    const comparedAtMs = comparisonStartMs();
     const manifest = decodeManifest(encoded);
     const index = readTreeIndex(likely.tree);
     await using root = await DirectoryHandle.open(path);
@@ -215,7 +218,8 @@ export class MovedShareFinder {
 
     if (await findChangedFile(path, index)) return false; // modified meanwhile: the next search decides
     this.forget(record);
-    shares.relocate(record, path, { inode: root.inode, sizeBytes: record.sizeBytes, mtimeNs: 0n }, likely.tree);
+    const identity = { inode: root.inode, sizeBytes: record.sizeBytes, mtimeNs: 0n };
+    shares.relocate(record, { path, ...identity, tree: likely.tree, comparedAtMs });
     log.info({ file: record.fileName, path }, 'the content of a shared directory was found again');
     return true;
   }

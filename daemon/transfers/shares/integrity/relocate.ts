@@ -8,6 +8,7 @@ import type { FileRef } from '../../../../codec/ids.ts';
 import type { LocalVersion } from '../../../storage/database/share-table.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
 import { notSharedHere } from '../errors.ts';
+import { comparisonStartMs } from '../hidden-edits.ts';
 import type { Shares } from '../registry.ts';
 import { hashUpload, openUpload, skipsLike } from '../upload-source.ts';
 
@@ -40,12 +41,13 @@ export async function relocateOne(
   const was = record.sizeBytes;
   if (is !== was) throw otherContent(typed, record, `it has ${is} bytes instead of ${was}`);
   const onProgress = (bytesDone: number): void => request.onProgress(bytesDone, is);
+  const copy = { path, ...identity, tree, comparedAtMs: comparisonStartMs() };
   const manifest = encodeManifest(await hashUpload(source, hasher, { signal, onProgress }));
   if (Buffer.compare(manifestHash(manifest), record.manifestHash) !== 0)
     throw otherContent(typed, record, 'its hashes differ');
   await source.requireUnchanged();
-  if (shares.record(file)) shares.relocate(record, path, identity, tree);
-  else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree, manifest });
+  if (shares.record(file)) shares.relocate(record, copy);
+  else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, ...copy, manifest });
   else throw notSharedHere(file);
   return path;
 }

@@ -19,7 +19,7 @@ export interface ScrubSettings {
 
 /** A share's progress in the periodic verification. */
 export interface Scrubbable {
-  /** When the last complete scrub ended, in Unix ms; 0 if never. */
+  /** The time of the last complete scrub, in Unix ms; 0 if never. */
   readonly scrubbedAtMs: number;
   /** The piece at which an unfinished scrub resumes; 0 if there is none. */
   readonly scrubNext: number;

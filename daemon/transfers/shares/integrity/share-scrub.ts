@@ -11,7 +11,7 @@ import { sameBytes } from '../../../base/system/same-bytes.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { PieceFile } from '../../../storage/disk/piece-file.ts';
-import { findHiddenEdit } from '../hidden-edits.ts';
+import { comparisonStartMs, findHiddenEdit } from '../hidden-edits.ts';
 import type { Shares } from '../registry.ts';
 import { hashSourceOf } from './check-pieces.ts';
 import type { Repairer } from './repairer.ts';
@@ -161,6 +161,7 @@ export class ShareScrub implements ScrubSource {
     await using file = await PieceFile.openShare(record.path, content, record);
     if (!file) return from;
 
+    const beganAtMs = comparisonStartMs();
     const matches = checker.startPass(hashSourceOf(file), manifest, pace);
     let savedAtMs = performance.now();
     for (let piece = from; piece < manifest.pieceCount; piece++) {
@@ -176,8 +177,9 @@ export class ShareScrub implements ScrubSource {
       shares.change(record, { scrubNext: piece + 1 });
     }
 
-    // A write after the last piece was read is detected next time.
-    shares.change(record, { scrubbedAtMs: Date.now(), scrubNext: 0 });
+    // A resumed scrub has read its first pieces before `beganAtMs`. If they may have been edited since, it stays due.
+    const isComplete = from === 0 || !(await findHiddenEdit(record));
+    shares.change(record, { ...(isComplete && { scrubbedAtMs: beganAtMs }), scrubNext: 0 });
     return null;
   }
 

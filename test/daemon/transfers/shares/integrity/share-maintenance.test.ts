@@ -194,10 +194,10 @@ test('a scrub of many shares lists them in batches, and waits for no flush', asy
   const changed = (await listShares(shares)).filter(({ state }) => state === 'changed');
   assert.equal([changed.map(({ file_name }) => file_name), counts.looks], [['7'], 1]);
 
-  const beganAtMs = Date.now();
+  for (const record of records()) shares.change(record, { scrubbedAtMs: 1 });
   Object.assign(counts, { lists: 0, writes: 0 });
   scrubber.requestFullScrub();
-  const isRead = () => records().filter(({ scrubbedAtMs }) => scrubbedAtMs >= beganAtMs).length === count - 1;
+  const isRead = () => records().filter(({ scrubbedAtMs }) => scrubbedAtMs > 1).length === count - 1;
   await until('all are read but the changed one', isRead);
   await scrubber.close();
   // While nothing is left, once a second.
