@@ -62,6 +62,7 @@ To publish a new version, add --replace. Members who have the old version then f
     'PERMISSION',
     'FILE_EXISTS',
     'ALREADY_SHARED',
+    'INTEGRITY',
     'TIMEOUT',
     'NEEDS_ATTENTION',
   ] as const;

@@ -26,7 +26,7 @@ const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'folders'] as con
 
 /** The migrations, by the version that each leads to from the one before. No release stored the versions in between. */
 const MIGRATIONS: Readonly<Record<number, string>> = {
-  // Scrubbing. scrubbed_at: when the last complete scrub ended (Unix ms; 0: never). scrub_next: the piece at which an
+  // Scrubbing. scrubbed_at: the time of the last complete scrub (Unix ms; 0: never). scrub_next: the piece at which an
   // unfinished scrub resumes. The third column is a bitfield of corrupt pieces, or null.
   // Directories. tree: a shared directory's index (disk/tree/tree-index.ts), null for a file. watches: directories
   // whose new files are shared automatically.

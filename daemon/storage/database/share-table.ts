@@ -22,7 +22,7 @@ export interface ServableShare extends FileRef {
    * unknown, or if the file was downloaded.
    */
   readonly groupMadeAt?: number | null;
-  /** When the reading of a user's file began, in Unix ms. Absent if the daemon has just written or moved the file. */
+  /** When the file's comparison with the manifest began, in Unix ms. Default: when the share is recorded. */
   readonly comparedAtMs?: number;
 }
 
@@ -38,7 +38,7 @@ export interface ShareRecord extends LocalVersion {
   readonly announced: string | null;
   /** A bitfield of corrupt pieces, or null. */
   readonly corrupt: Uint8Array | null;
-  /** The last complete comparison has seen every write up to this time, in Unix ms; 0 if there was none. */
+  /** The time of the last complete comparison, in Unix ms; 0 if there was none. A later ctime may mean an edit. */
   readonly scrubbedAtMs: number;
   /** The piece at which an interrupted scrub continues. */
   readonly scrubNext: number;

@@ -6,15 +6,23 @@ import { join } from 'node:path';
 import type { ShareChange, ShareRecord } from '../../storage/database/share-table.ts';
 import { readTreeIndex, withIdentity } from '../../storage/disk/tree/tree-index.ts';
 
-/** Linux stamps a write with the time of its last timer tick, which is up to this long ago. */
-const KERNEL_TICK_MS = 10;
+/** A write gets the time of the system's last timer tick. That is up to 10 ms ago on Linux, and 16 ms on Windows. */
+const TICK_MS_MAX = 20;
 
 /**
- * Returns the time to record for a comparison that begins now, in Unix ms. Every later write has a later ctime. The
- * time of the comparison's end would hide an edit of a part that was already read.
+ * Returns the time to record for a comparison that begins now, in Unix ms. The time of its end would hide an edit of a
+ * part that was already read.
  */
 export function comparisonStartMs(): number {
-  return Date.now() - KERNEL_TICK_MS - 1;
+  return Date.now() - TICK_MS_MAX;
+}
+
+/**
+ * Reports whether any file of the share has a ctime later than its mtime. Unlike `findHiddenEdit`, it does not rely on
+ * the disk's clock agreeing with the daemon's.
+ */
+export async function mayHideEdit(record: ShareRecord): Promise<boolean> {
+  return (await findHiddenEdit({ ...record, scrubbedAtMs: 1 })) !== null;
 }
 
 /**

@@ -23,7 +23,7 @@ import { isOsMetadata } from '../../storage/disk/tree/metadata.ts';
 import type { Skips } from '../../storage/disk/tree/scan.ts';
 import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
-import { comparisonStartMs, findHiddenEdit } from './hidden-edits.ts';
+import { comparisonStartMs, findHiddenEdit, mayHideEdit } from './hidden-edits.ts';
 import { RECORD_MS_MAX, type Shares } from './registry.ts';
 import { hashUpload, openUpload, skipsLike, type UploadSource } from './upload-source.ts';
 
@@ -85,8 +85,8 @@ export class Uploads {
   /**
    * Hashes a file or directory and shares it, as a new file or a new version.
    * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT (neither file nor directory, a symlink in it, or
-   * changed meanwhile), INVALID_NAME, TOO_LARGE, ALREADY_SHARED, FILE_EXISTS, VERSION_CONFLICT, FORBIDDEN, NOT_MEMBER;
-   * or the error of a tracker call.
+   * changed meanwhile), INVALID_NAME, TOO_LARGE, ALREADY_SHARED, FILE_EXISTS, VERSION_CONFLICT, FORBIDDEN, NOT_MEMBER,
+   * INTEGRITY; or the error of a tracker call.
    */
   async upload(request: UploadRequest): Promise<UploadResult> {
     if (!this.#shares.session) throw notLoggedIn();
@@ -150,7 +150,7 @@ export class Uploads {
     // An unchanged share of the group's current version needs no new manifest.
     const copy = isKnown && mayBeKnown ? this.#shares.copyOf(file) : null;
     const isListed = listed && copy && sameBytes(copy.manifestHash, listed.manifest_hash);
-    if (isListed && !(await findHiddenEdit(known!))) {
+    if (isListed && !(await mayHideEdit(known!))) {
       return { fileName, manifest: decodeManifest(copy.manifest), newFile: false, version };
     }
 
@@ -160,6 +160,8 @@ export class Uploads {
     const encoded = encodeManifest(manifest);
     const hash = manifestHash(encoded);
     if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
+    // Without a sign of a write, the difference may be damage, which must not become a version.
+    if (isListed && !(await findHiddenEdit(known!))) throw editedOrDamaged(file, path);
     const isNewContent = !listed || !sameBytes(listed.manifest_hash, hash);
     if (tree && isNewContent) request.checkEntries?.(path, decodeTree(readTreeIndex(tree).document).entries);
     const onDisk = { path, ...identity, tree, comparedAtMs };
@@ -267,6 +269,17 @@ function isSameSource(known: LocalVersion, { path, identity, tree }: UploadSourc
 
 function alreadyShared({ groupId, fileName }: FileRef): MtError {
   return new MtError('ALREADY_SHARED', `You already share "${fileName}" in ${groupId} from here`);
+}
+
+function editedOrDamaged({ groupId, fileName }: FileRef, path: string): MtError {
+  return new MtError(
+    'INTEGRITY',
+    `${path} differs from the version that you shared, but its size and modification time are the same`,
+    withCommand(
+      'If you edited a file, run "touch" on that file and upload again. Otherwise the disk has damaged it. Repair it with: ',
+      `mt scrub ${groupId} ${shellWord(fileName)}`,
+    ),
+  );
 }
 
 function fileExists({ groupId, fileName }: FileRef, path: string): MtError {

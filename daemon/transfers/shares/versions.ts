@@ -66,7 +66,9 @@ export class ShareVersions {
     if (copy && !this.#owner.reports.isWithdrawn(copy)) {
       // Nothing was written, so if both have one path, only a check can tell which is there. A directory can have both.
       if (this.#owner.record(file)?.path === copy.path) this.keepAsEarlier(file, null);
-      this.#owner.becomeVersion(copy, session.token);
+      // The copy is not read here, so it may have been edited since it was last a share.
+      const comparedAtMs = this.#record(file, manifestHash)!.addedAtMs;
+      this.#owner.becomeVersion({ ...copy, comparedAtMs }, session.token);
     }
     const record = this.#owner.record(file);
     if (!record || sameBytes(record.manifestHash, manifestHash)) this.forget(session.userId, file);

@@ -24,6 +24,7 @@ import { stagingName } from '../../../daemon/tree-downloads/plan/choose-root.ts'
 import { failsWith } from '../../harness/fails-with.ts';
 import { Leecher } from '../../harness/hostile-leecher.ts';
 import { safety } from '../../harness/safety.ts';
+import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { requestTurn } from '../../sim/queue/turn.ts';
 import { LocalTeam } from '../local-team.ts';
@@ -119,19 +120,21 @@ async function scrubShare(fileName: string, afterReading: () => unknown = () => 
   await due.scrub({ onProgress: () => {} });
 }
 
-/** Each reads the whole of Ann's file, and awaits `edit` after its first bytes were read. */
+const fakedClock = process.env.FAKETIME ? "libfaketime changes the daemon's clock, but not a file's ctime" : null;
+
+/** Each records Ann's file as compared, and awaits `edit` at a moment when that edit is not read. */
 const COMPARISONS: Record<string, (name: string, edit: () => Promise<void>) => Promise<unknown>> = {
-  'an upload': (name, edit) => {
+  'made during an upload': (name, edit) => {
     afterHashing(edit);
     return ann.upload(name);
   },
-  'a relocation': async (name, edit) => {
+  'made during a relocation': async (name, edit) => {
     await ann.upload(name);
     afterHashing(edit);
     const share = { file: { groupId: team.groupId, fileName: name }, path: ann.path(name) };
     await relocateOne(ann.daemon.context, { ...share, signal: new AbortController().signal, onProgress: () => {} });
   },
-  'a search': async (name, edit) => {
+  'made during a search': async (name, edit) => {
     await ann.upload(name);
     const { shares, hasher } = ann.daemon.context;
     const checker = { matches: async () => true };
@@ -139,31 +142,72 @@ const COMPARISONS: Record<string, (name: string, edit: () => Promise<void>) => P
     afterHashing(edit);
     assert.ok(await finder.adopt(shares.record({ groupId: team.groupId, fileName: name }), ann.path(name)));
   },
-  'a scrub': async (name, edit) => {
+  'made during a scrub': async (name, edit) => {
     await ann.upload(name);
     await scrubShare(name, edit);
   },
-  'the pause of a scrub': async (name, edit) => {
+  'made during the pause of a scrub': async (name, edit) => {
     await ann.upload(name);
     const { shares } = ann.daemon.context;
     shares.change(shares.record({ groupId: team.groupId, fileName: name }), { scrubNext: 1 });
     await edit();
     await scrubShare(name);
   },
+  'made during its time in the Trash': async (name, edit) => {
+    await ann.upload(name);
+    const record = () => ann.daemon.context.shares.record({ groupId: team.groupId, fileName: name });
+    await ann.call('remove_file', file(name));
+    await until('the share has ended', () => record() === null);
+    await sleep(50);
+    await edit();
+    await ann.call('restore_file', { ...file(name), version: null });
+    await until('it is a share again', () => record() !== null);
+  },
 };
-for (const [comparison, compare] of Object.entries(COMPARISONS)) {
-  uploading(`--replace publishes an edit that kept size and mtime, made during ${comparison}`, async () => {
-    withWholeTime(ann.write('song', randomBytes(1_000_000)));
+for (const [when, compare] of Object.entries(COMPARISONS)) {
+  const title = `--replace publishes an edit that kept size and mtime, ${when}`;
+  testOrSkip(uploading, title, fakedClock, async () => {
+    withWholeTime(ann.write('song', randomBytes(200_000)));
     await compare('song', async () => {
       editInvisibly(ann.path('song'), 'new title');
       // The comparison of a large file goes on for long after the edit.
-      await sleep(30);
+      await sleep(50);
     });
-    safety.is((await ann.upload('song', { replace: true })).version, 2);
+    await ann.upload('song', { replace: true });
+    await bob.download('song');
+    safety.ok(bob.read('song').startsWith('new title'));
   });
 }
 
-uploading('a write right after the start of a comparison has a later ctime', () => {
+testOrSkip(uploading, 'a search that reads one file of a directory hides no edit of another', fakedClock, async () => {
+  withWholeTime(ann.write('album/song', 'first title'));
+  ann.write('album/cover', 'cover');
+  await ann.upload('album');
+  editInvisibly(ann.path('album/song'), 'later');
+  withWholeTime(ann.path('album/cover'));
+  await sleep(50);
+
+  const { shares } = ann.daemon.context;
+  const checker = { matches: async () => true };
+  const finder = new MovedShareFinder({ shares, checker, log: pino({ level: 'silent' }) });
+  assert.ok(await finder.adopt(shares.record({ groupId: team.groupId, fileName: 'album' }), ann.path('album')));
+  assert.is((await ann.upload('album', { replace: true })).version, 2);
+});
+
+uploading('--replace refuses a difference that may be damage, and publishes it after a touch', async () => {
+  withWholeTime(ann.write('song', 'first title'));
+  await ann.upload('song');
+  assert.is((await ann.upload('song', { replace: true })).version, 1);
+  editInvisibly(ann.path('song'), 'later');
+  const { shares } = ann.daemon.context;
+  shares.change(shares.record({ groupId: team.groupId, fileName: 'song' }), { scrubbedAtMs: Date.now() + 60_000 });
+  await failsWith('INTEGRITY', ann.upload('song', { replace: true }));
+
+  fs.utimesSync(ann.path('song'), new Date(), new Date());
+  assert.is((await ann.upload('song', { replace: true })).version, 2);
+});
+
+testOrSkip(uploading, 'a write right after the start of a comparison has a later ctime', fakedClock, () => {
   for (let number = 0; number < 200; number++) {
     const startMs = comparisonStartMs();
     assert.ok(fs.statSync(ann.write(String(number), ''), { bigint: true }).ctimeMs > startMs);
@@ -276,6 +320,7 @@ serving('a running scrub finds no damage in a next version that has the same siz
   await ann.upload('notes');
   const { shares } = ann.daemon.context;
   const notes = { groupId: team.groupId, fileName: 'notes' };
+  shares.change(shares.record(notes), { scrubbedAtMs: 1 }); // the edit is later by any clock
   // The first pass compares the old manifest with the new bytes.
   let uploaded = null;
   const firstPass = async () => {

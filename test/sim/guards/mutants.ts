@@ -1406,6 +1406,20 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'changes while it is hashed'],
   },
   {
+    name: 'an upload trusts the time of the last comparison',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: 'await mayHideEdit(known!)',
+    replace: 'await findHiddenEdit(known!)',
+    test: [TRANSFERS, 'a difference that may be damage'],
+  },
+  {
+    name: 'an upload publishes damage',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: 'throw editedOrDamaged(file, path);',
+    replace: ';',
+    test: [TRANSFERS, 'a difference that may be damage'],
+  },
+  {
     name: 'an upload hides an edit that was made while it read the file',
     file: 'daemon/transfers/shares/upload.ts',
     find: 'tree, comparedAtMs }',
@@ -1425,6 +1439,20 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: 'from === 0 || !(await findHiddenEdit(record))',
     replace: 'true',
     test: [TRANSFERS, 'made during the pause of a scrub'],
+  },
+  {
+    name: 'a search hides an edit of a file that it did not read',
+    file: 'daemon/transfers/shares/integrity/finder.ts',
+    find: 'likely.others.length === index.files.length',
+    replace: 'true',
+    test: [TRANSFERS, 'hides no edit of another'],
+  },
+  {
+    name: 'a restore hides an edit of the removed file',
+    file: 'daemon/transfers/shares/versions.ts',
+    find: '{ ...copy, comparedAtMs }',
+    replace: 'copy',
+    test: [TRANSFERS, 'made during its time in the Trash'],
   },
   {
     name: 'a backup with the cluster key is published',

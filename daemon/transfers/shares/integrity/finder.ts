@@ -200,9 +200,10 @@ export class MovedShareFinder {
     // This directory was found to differ, and has not changed since.
     if (this.#otherTrees.get(mismatchKey(record, path)) === seen) return null;
 
-    const comparedAtMs = comparisonStartMs();
     const manifest = decodeManifest(encoded);
     const index = readTreeIndex(likely.tree);
+    // Only the files with another identity are read, which says nothing new about the rest.
+    const comparedAtMs = likely.others.length === index.files.length ? comparisonStartMs() : record.scrubbedAtMs;
     await using root = await DirectoryHandle.open(path);
     await using source = closing(new TreeSource(root, index));
     shares.files.note(record, `${path} is being compared with what the group knows`);

@@ -177,7 +177,7 @@ export class ShareScrub implements ScrubSource {
       shares.change(record, { scrubNext: piece + 1 });
     }
 
-    // A resumed scrub has read its first pieces before `beganAtMs`. If they may have been edited since, it stays due.
+    // A resumed scrub read its first pieces before `beganAtMs`. It does not count if they may have been edited since.
     const isComplete = from === 0 || !(await findHiddenEdit(record));
     shares.change(record, { ...(isComplete && { scrubbedAtMs: beganAtMs }), scrubNext: 0 });
     return null;
