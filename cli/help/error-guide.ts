@@ -183,8 +183,8 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   INTEGRITY: {
     means: 'The file does not match the checksum its publisher gave.',
-    why: "The publisher's file was damaged or changed when it was shared, or data on a disk is damaged. Nothing of it is kept.",
-    todo: 'Ask the publisher, whom the message names, to share the file again. If the message is about the data of a tracker, check it with `mt trackerd verify`.',
+    why: "The publisher's file was damaged or changed when it was shared, or data on a disk is damaged. A download keeps nothing of it.",
+    todo: 'After a download, ask the publisher, whom the message names, to share the file again. If your own file is damaged, repair it with `mt scrub`. If the message is about the data of a tracker, check it with `mt trackerd verify`.',
   },
   DISK_FULL: {
     means: 'The disk is full.',

@@ -4,10 +4,11 @@
 import { accessSync, type BigIntStats, constants, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { decodeManifest } from '../../codec/content/manifest.ts';
-import { MtError, nullOn } from '../../codec/errors.ts';
+import { MtError, nullOn, withCommand } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { readMounts } from '../../codec/system/files/mounts.ts';
 import type { FileInfo } from '../../codec/tracker/tracker-rpc.ts';
 import { isErrno } from '../base/system/disk-error.ts';
@@ -85,7 +86,10 @@ export class SingleDestination {
     throw new MtError(
       'DESTINATION_EXISTS',
       `${this.#path} is this file's place in a synced folder, which cannot keep an earlier version there`,
-      `Name a destination outside the folder. To bring it back for everybody, use mt restore_file with --version ${version}.`,
+      withCommand(
+        'Name a destination outside the folder. To bring this version back for everybody: ',
+        `mt restore_file ${name.group_id} ${shellWord(pathOfFileName(name.file_name))} --version ${version}`,
+      ),
     );
   }
 

@@ -18,15 +18,15 @@ export function comparisonStartMs(): number {
 }
 
 /**
- * Reports whether any file of the share has a ctime later than its mtime. Unlike `findHiddenEdit`, it does not rely on
+ * Reports whether any file of the share has a ctime other than its mtime. Unlike `findHiddenEdit`, it does not rely on
  * the disk's clock agreeing with the daemon's.
  */
 export async function mayHideEdit(record: ShareRecord): Promise<boolean> {
-  return (await findHiddenEdit({ ...record, scrubbedAtMs: 1 })) !== null;
+  return (await findHiddenEdit({ ...record, scrubbedAtMs: 0 })) !== null;
 }
 
 /**
- * Finds a file of the share whose ctime is later than its mtime and than the last full comparison.
+ * Finds a file of the share whose ctime differs from its mtime, and is later than the last full comparison.
  * @param range the part of the content that differs.
  * @returns the change after which the share counts as edited, also after a restart; null if there is no such file.
  */
@@ -34,12 +34,11 @@ export async function findHiddenEdit(
   record: ShareRecord,
   range: { readonly position: number; readonly size: number } = { position: 0, size: record.sizeBytes },
 ): Promise<ShareChange | null> {
-  if (record.scrubbedAtMs === 0) return null;
   const files = record.tree ? readTreeIndex(record.tree).files : [{ ...record, path: '', position: 0 }];
   for (const [number, file] of files.entries()) {
     if (file.position >= range.position + range.size || file.position + file.sizeBytes <= range.position) continue;
     const stats = await lstat(join(record.path, file.path), { bigint: true }).catch(() => null);
-    if (!stats || stats.ctimeNs <= stats.mtimeNs || stats.ctimeMs <= record.scrubbedAtMs) continue;
+    if (!stats || stats.ctimeNs === stats.mtimeNs || stats.ctimeMs <= record.scrubbedAtMs) continue;
     // The registry stores no ctime. An mtime that the file does not have makes every later comparison fail.
     const mtimeNs = file.mtimeNs - 1n;
     return record.tree ? { tree: withIdentity(record.tree, number, { ...file, mtimeNs }) } : { mtimeNs };

@@ -160,8 +160,8 @@ export class Uploads {
     const encoded = encodeManifest(manifest);
     const hash = manifestHash(encoded);
     if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
-    // Without a sign of a write, the difference may be damage, which must not become a version.
-    if (isListed && !(await findHiddenEdit(known!))) throw editedOrDamaged(file, path);
+    // If the scrub has found damage, or nothing shows a write, only the user knows whether the difference is an edit.
+    if (isListed && (known!.corrupt || !(await findHiddenEdit(known!)))) throw editedOrDamaged(file, path);
     const isNewContent = !listed || !sameBytes(listed.manifest_hash, hash);
     if (tree && isNewContent) request.checkEntries?.(path, decodeTree(readTreeIndex(tree).document).entries);
     const onDisk = { path, ...identity, tree, comparedAtMs };
@@ -274,9 +274,9 @@ function alreadyShared({ groupId, fileName }: FileRef): MtError {
 function editedOrDamaged({ groupId, fileName }: FileRef, path: string): MtError {
   return new MtError(
     'INTEGRITY',
-    `${path} differs from the version that you shared, but its size and modification time are the same`,
+    `${path} differs from the version that you shared, and the daemon cannot tell an edit from damage on the disk`,
     withCommand(
-      'If you edited a file, run "touch" on that file and upload again. Otherwise the disk has damaged it. Repair it with: ',
+      'To publish an edit, run "touch" on the edited file, and upload with --replace. To get the shared version back: ',
       `mt scrub ${groupId} ${shellWord(fileName)}`,
     ),
   );

@@ -17,6 +17,9 @@ import type { Shares } from './registry.ts';
 import { keyOf } from './reports/marks.ts';
 import { findAwaySpare, findIntactSpare, sparesOf } from './spares.ts';
 
+/** An earlier copy does not record when it was last read. As a share, it is therefore due for a scrub. */
+const NEVER_COMPARED = 0;
+
 /** No running fetch can be unaware of a replacement that is older than this. */
 const FETCH_MS_MAX = 60 * 60_000;
 
@@ -66,9 +69,7 @@ export class ShareVersions {
     if (copy && !this.#owner.reports.isWithdrawn(copy)) {
       // Nothing was written, so if both have one path, only a check can tell which is there. A directory can have both.
       if (this.#owner.record(file)?.path === copy.path) this.keepAsEarlier(file, null);
-      // The copy is not read here, so it may have been edited since it was last a share.
-      const comparedAtMs = this.#record(file, manifestHash)!.addedAtMs;
-      this.#owner.becomeVersion({ ...copy, comparedAtMs }, session.token);
+      this.#owner.becomeVersion({ ...copy, comparedAtMs: NEVER_COMPARED }, session.token);
     }
     const record = this.#owner.record(file);
     if (!record || sameBytes(record.manifestHash, manifestHash)) this.forget(session.userId, file);
@@ -128,7 +129,7 @@ export class ShareVersions {
   }
 
   #keepAsSpare(copy: EarlierCopy): void {
-    this.#owner.spares.add({ ...copy, corrupt: null, scrubbedAtMs: copy.addedAtMs });
+    this.#owner.spares.add({ ...copy, corrupt: null, scrubbedAtMs: NEVER_COMPARED });
   }
 
   /** Returns the state of a copy at its last check, or null if there is no such copy. */

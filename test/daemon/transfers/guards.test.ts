@@ -153,13 +153,12 @@ const COMPARISONS: Record<string, (name: string, edit: () => Promise<void>) => P
     await edit();
     await scrubShare(name);
   },
-  'made during its time in the Trash': async (name, edit) => {
+  'made before a removal and a restore': async (name, edit) => {
     await ann.upload(name);
     const record = () => ann.daemon.context.shares.record({ groupId: team.groupId, fileName: name });
+    await edit();
     await ann.call('remove_file', file(name));
     await until('the share has ended', () => record() === null);
-    await sleep(50);
-    await edit();
     await ann.call('restore_file', { ...file(name), version: null });
     await until('it is a share again', () => record() !== null);
   },
@@ -194,14 +193,25 @@ testOrSkip(uploading, 'a search that reads one file of a directory hides no edit
   assert.is((await ann.upload('album', { replace: true })).version, 2);
 });
 
+testOrSkip(uploading, '--replace publishes an edit that kept an mtime in the future', fakedClock, async () => {
+  fs.utimesSync(ann.write('photo', 'first title'), 4_000_000_000, 4_000_000_000);
+  await ann.upload('photo');
+  editInvisibly(ann.path('photo'), 'later');
+  assert.is((await ann.upload('photo', { replace: true })).version, 2);
+});
+
 uploading('--replace refuses a difference that may be damage, and publishes it after a touch', async () => {
   withWholeTime(ann.write('song', 'first title'));
   await ann.upload('song');
   assert.is((await ann.upload('song', { replace: true })).version, 1);
   editInvisibly(ann.path('song'), 'later');
   const { shares } = ann.daemon.context;
-  shares.change(shares.record({ groupId: team.groupId, fileName: 'song' }), { scrubbedAtMs: Date.now() + 60_000 });
-  await failsWith('INTEGRITY', ann.upload('song', { replace: true }));
+  const noSignOfWrite = { scrubbedAtMs: Date.now() + 60_000 };
+  const knownDamage = { scrubbedAtMs: 0, corrupt: Bitfield.full(1).toBytes() };
+  for (const state of [noSignOfWrite, knownDamage]) {
+    shares.change(shares.record({ groupId: team.groupId, fileName: 'song' }), state);
+    await failsWith('INTEGRITY', ann.upload('song', { replace: true }));
+  }
 
   fs.utimesSync(ann.path('song'), new Date(), new Date());
   assert.is((await ann.upload('song', { replace: true })).version, 2);
@@ -320,7 +330,7 @@ serving('a running scrub finds no damage in a next version that has the same siz
   await ann.upload('notes');
   const { shares } = ann.daemon.context;
   const notes = { groupId: team.groupId, fileName: 'notes' };
-  shares.change(shares.record(notes), { scrubbedAtMs: 1 }); // the edit is later by any clock
+  shares.change(shares.record(notes), { scrubbedAtMs: 0 }); // the edit is later by any clock
   // The first pass compares the old manifest with the new bytes.
   let uploaded = null;
   const firstPass = async () => {

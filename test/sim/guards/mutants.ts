@@ -1413,6 +1413,20 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'a difference that may be damage'],
   },
   {
+    name: 'an upload publishes damage that the scrub has found',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: 'known!.corrupt || ',
+    replace: '',
+    test: [TRANSFERS, 'a difference that may be damage'],
+  },
+  {
+    name: 'an mtime in the future hides an edit',
+    file: 'daemon/transfers/shares/hidden-edits.ts',
+    find: 'stats.ctimeNs === stats.mtimeNs',
+    replace: 'stats.ctimeNs <= stats.mtimeNs',
+    test: [TRANSFERS, 'an mtime in the future'],
+  },
+  {
     name: 'an upload publishes damage',
     file: 'daemon/transfers/shares/upload.ts',
     find: 'throw editedOrDamaged(file, path);',
@@ -1450,9 +1464,9 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'a restore hides an edit of the removed file',
     file: 'daemon/transfers/shares/versions.ts',
-    find: '{ ...copy, comparedAtMs }',
+    find: '{ ...copy, comparedAtMs: NEVER_COMPARED }',
     replace: 'copy',
-    test: [TRANSFERS, 'made during its time in the Trash'],
+    test: [TRANSFERS, 'made before a removal and a restore'],
   },
   {
     name: 'a backup with the cluster key is published',
