@@ -291,6 +291,8 @@ export const ALONE = files(
   'build',
   // Their networks have fixed addresses, and Chromium aborts its requests when a network appears.
   ...DEPLOYMENTS,
+  // Alone it needs half of a file's time limit.
+  'e2e/transfers/anywhere-else',
   // It runs whole gates.
   'set-ups/set-ups',
 );
