@@ -237,10 +237,12 @@ export class Shares implements SharePort, OutboxOwner {
   async publish(share: ServableShare, timeoutMs?: number): Promise<{ newFile: boolean }> {
     const { userId } = this.#requireSession();
     const record = newShareRecord(share, { userId, published: false, announced: null });
+    // The share takes the place of an earlier copy of the same content, which the trackers count.
+    const earlier = this.reports.isWithdrawn(share) ? null : this.versions.find(share, share.manifestHash);
     // The outbox flushes before it sends anything.
     const row = this.#write([share], () => {
       // Trackers record the first content under a name from `share_file` alone.
-      if (this.#put(record, share).length > 0) this.reports.mark([share]);
+      if (this.#put(record, share).length > 0 || earlier) this.reports.mark([share]);
       else this.reports.markIfTracked(share);
       return this.#enqueue('share_file', share, null);
     });
@@ -249,6 +251,8 @@ export class Shares implements SharePort, OutboxOwner {
       return { newFile: (answer as { new_file: boolean }).new_file };
     } catch (error) {
       if (isMtError(error, 'ALREADY_SHARED')) return { newFile: false };
+      // A refused upload has changed nothing, so that copy is served again.
+      if (earlier && this.session?.userId === userId && !this.shareOf(share)) this.#addBeside(earlier);
       throw error;
     }
   }

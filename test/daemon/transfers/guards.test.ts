@@ -224,6 +224,22 @@ testOrSkip(uploading, 'a write right after the start of a comparison has a later
   }
 });
 
+uploading('a refused upload of a removed file leaves its copy available for a restore', async () => {
+  await ann.publish('plan', 'plan');
+  await bob.download('plan');
+  fs.rmSync(ann.path('plan'));
+  await ann.call('remove_file', file('plan'));
+  await ann.call('change_role', { ...group(), user_id: 'bob', role: 'reader' });
+  const { shares } = bob.daemon.context;
+  await until('the share has ended', () => !shares.record({ groupId: team.groupId, fileName: 'plan' }));
+  await failsWith('FORBIDDEN', bob.upload('plan'));
+  safety.is(shares.versions.of(team.groupId).length, 1);
+
+  await ann.call('restore_file', { ...file('plan'), version: null });
+  await ann.download('plan');
+  safety.is(ann.read('plan'), 'plan');
+});
+
 uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {
   await ann.publish('shared', 'shared');
   afterHashing(async () => {

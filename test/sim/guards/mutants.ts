@@ -1406,6 +1406,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'changes while it is hashed'],
   },
   {
+    name: "a refused upload forgets a removed file's copy",
+    file: 'daemon/transfers/shares/registry.ts',
+    find: 'this.#addBeside(earlier);',
+    replace: ';',
+    test: [TRANSFERS, 'a refused upload of a removed file'],
+  },
+  {
     name: 'an upload trusts the time of the last comparison',
     file: 'daemon/transfers/shares/upload.ts',
     find: 'await mayHideEdit(known!)',

@@ -26,6 +26,8 @@ const STORIES = {
     'ann sync path=Team; ann store_on bucket; ann write path=Team/a n=1; ann back_up; ann mv path=Team/a to=Team/b; ann free name=b; cat be_removed; ann lose_server n=2 free',
   'a lost server with a directory store is restored with a move and a deletion':
     'ann sync path=Team; ann store_on; ann write path=Team/a n=1; ann write path=Team/c n=2; ann back_up; ann mv path=Team/a to=Team/b; ann rm path=Team/c; ann free name=b; ann lose_server n=3; ann back_up',
+  "a removed file's copy counts after its upload was refused, and only until it is edited":
+    'ann publish path=src/b n=1; cat get name=b to=dl/b; ann remove name=b; cat role reader; cat upload path=dl/b; cat write path=dl/b n=2 inPlace',
   'both versions of an item count when its directory has only gained a file':
     'bob publish_item path=src/i/a n=1; cat remove name=i; bob publish_item path=src/i/c n=2; ann restore name=i version=1',
   'a deleted file can be downloaded after another directory has taken the name of its own':
