@@ -44,6 +44,8 @@ export interface SharesDeps extends SenderDeps {
 /** The registry of files and directories that are shared singly, outside synced folders. */
 export class Shares implements SharePort, OutboxOwner {
   readonly #deps: SharesDeps;
+  /** The earlier copies whose place an unanswered upload has taken, by its `seq` in the outbox. */
+  readonly #absorbed = new Map<number, ServableShare>();
   readonly #records: ShareRecords;
   /** The state of each share's file. */
   readonly files: ShareFiles;
@@ -238,7 +240,8 @@ export class Shares implements SharePort, OutboxOwner {
     const { userId } = this.#requireSession();
     const record = newShareRecord(share, { userId, published: false, announced: null });
     // The share takes the place of an earlier copy of the same content, which the trackers count.
-    const earlier = this.reports.isWithdrawn(share) ? null : this.versions.find(share, share.manifestHash);
+    const earlier = this.versions.find(share, share.manifestHash);
+    const wasOffered = !this.reports.mayBeWithdrawn(share);
     // The outbox flushes before it sends anything.
     const row = this.#write([share], () => {
       // Trackers record the first content under a name from `share_file` alone.
@@ -246,13 +249,12 @@ export class Shares implements SharePort, OutboxOwner {
       else this.reports.markIfTracked(share);
       return this.#enqueue('share_file', share, null);
     });
+    if (earlier && wasOffered) this.#absorbed.set(row.seq, earlier);
     try {
       const answer = await this.#deps.outbox.wait(row, { timeoutMs, withdrawable: true });
       return { newFile: (answer as { new_file: boolean }).new_file };
     } catch (error) {
       if (isMtError(error, 'ALREADY_SHARED')) return { newFile: false };
-      // A refused upload has changed nothing, so that copy is served again.
-      if (earlier && this.session?.userId === userId && !this.shareOf(share)) this.#addBeside(earlier);
       throw error;
     }
   }
@@ -503,6 +505,8 @@ export class Shares implements SharePort, OutboxOwner {
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void {
     // Reports on the same name have waited for this command.
     this.reports.kick();
+    const earlier = this.#absorbed.get(row.seq);
+    this.#absorbed.delete(row.seq);
     // A response about an earlier version needs no bookkeeping, whether or not the trackers still know it.
     if (!row.file || row.manifestHash || (row.method !== 'share_file' && row.method !== 'record_share')) return;
     const record = this.#records.get(row.userId, row.file);
@@ -511,6 +515,8 @@ export class Shares implements SharePort, OutboxOwner {
     if (!('error' in delivery) || isMtError(delivery.error, 'ALREADY_SHARED')) {
       this.markAnnounced(record, row.session);
     } else if (!record.published || isMtError(delivery.error, ...FILE_IS_GONE)) {
+      // A refused upload changes nothing. The copy returns before the share ends, which keeps their spare copies.
+      if (earlier && row.userId === this.session?.userId) this.#addBeside(earlier);
       // For example, the file was removed during its download.
       if (record.published && isMtError(delivery.error, 'NO_SUCH_FILE')) this.drop(record);
       else this.release(record);
