@@ -170,7 +170,9 @@ async function publish(
     }
 
     const isGroupGone = code === 'NO_SUCH_GROUP' || code === 'NOT_MEMBER';
-    if (isGroupGone || code === 'NO_SUCH_FILE' || code === 'FILE_EXISTS') {
+    // A refused upload ends, because no report about its content is sent while it waits.
+    const isRefusedUpload = code === 'FORBIDDEN' && !record.published;
+    if (isGroupGone || isRefusedUpload || code === 'NO_SUCH_FILE' || code === 'FILE_EXISTS') {
       log.warn({ group: record.groupId, file: record.fileName, code }, 'a share of an earlier session has ended');
       if (isGroupGone) shares.dropGroup(record.groupId);
       else shares.drop(record);

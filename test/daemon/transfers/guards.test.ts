@@ -240,6 +240,17 @@ uploading('a refused upload of a removed file leaves its copy available for a re
   safety.is(ann.read('plan'), 'plan');
 });
 
+uploading('an upload that is still unanswered at a logout ends if the next session is refused', async () => {
+  await bob.publish('plan', 'plan');
+  await ann.call('change_role', { ...group(), user_id: 'bob', role: 'reader' });
+  const record = () => bob.daemon.context.shares.record({ groupId: team.groupId, fileName: 'plan' });
+  Object.assign(record(), { published: false, announced: null });
+  await bob.call('logout', {});
+  await ann.call('remove_file', file('plan'));
+  await bob.login();
+  await until('the upload has ended', () => record() === null, { timeoutMs: 10_000 });
+});
+
 uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {
   await ann.publish('shared', 'shared');
   afterHashing(async () => {

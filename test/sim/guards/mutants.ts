@@ -1413,6 +1413,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'a refused upload of a removed file'],
   },
   {
+    name: 'the next session repeats a refused upload for ever',
+    file: 'daemon/transfers/shares/announcer.ts',
+    find: 'isRefusedUpload || ',
+    replace: '',
+    test: [TRANSFERS, 'still unanswered at a logout'],
+  },
+  {
     name: 'an upload trusts the time of the last comparison',
     file: 'daemon/transfers/shares/upload.ts',
     find: 'await mayHideEdit(known!)',
