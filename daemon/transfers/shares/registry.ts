@@ -44,8 +44,6 @@ export interface SharesDeps extends SenderDeps {
 /** The registry of files and directories that are shared singly, outside synced folders. */
 export class Shares implements SharePort, OutboxOwner {
   readonly #deps: SharesDeps;
-  /** The earlier copies whose place an unanswered upload has taken, by its `seq` in the outbox. */
-  readonly #absorbed = new Map<number, ServableShare>();
   readonly #records: ShareRecords;
   /** The state of each share's file. */
   readonly files: ShareFiles;
@@ -239,17 +237,13 @@ export class Shares implements SharePort, OutboxOwner {
   async publish(share: ServableShare, timeoutMs?: number): Promise<{ newFile: boolean }> {
     const { userId } = this.#requireSession();
     const record = newShareRecord(share, { userId, published: false, announced: null });
-    // The share takes the place of an earlier copy of the same content, which the trackers count.
-    const earlier = this.versions.find(share, share.manifestHash);
-    const wasOffered = !this.reports.mayBeWithdrawn(share);
     // The outbox flushes before it sends anything.
     const row = this.#write([share], () => {
       // Trackers record the first content under a name from `share_file` alone.
-      if (this.#put(record, share).length > 0 || earlier) this.reports.mark([share]);
+      if (this.#put(record, share).length > 0) this.reports.mark([share]);
       else this.reports.markIfTracked(share);
       return this.#enqueue('share_file', share, null);
     });
-    if (earlier && wasOffered) this.#absorbed.set(row.seq, earlier);
     try {
       const answer = await this.#deps.outbox.wait(row, { timeoutMs, withdrawable: true });
       return { newFile: (answer as { new_file: boolean }).new_file };
@@ -325,8 +319,7 @@ export class Shares implements SharePort, OutboxOwner {
 
     this.#deps.table.put(record, share.manifest);
     this.#records.set(record);
-    this.reports.readmit(share);
-    this.versions.absorb(share);
+    this.versions.absorb(record);
     this.versions.forget(record.userId, record);
     this.files.forget(record);
     return marks;
@@ -491,7 +484,10 @@ export class Shares implements SharePort, OutboxOwner {
     const known = this.#records.get(record.userId, record);
     if (!known) return;
     this.#deps.table.markAnnounced(record.userId, record, session);
-    this.#records.set({ ...known, published: true, announced: session });
+    const accepted = { ...known, published: true, announced: session };
+    this.#records.set(accepted);
+    // Another user's share is announced again at that user's next login.
+    if (known.userId === this.session?.userId) this.versions.absorb(accepted);
     this.folders.onShared(known.groupId, known.path);
   }
 
@@ -505,8 +501,6 @@ export class Shares implements SharePort, OutboxOwner {
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void {
     // Reports on the same name have waited for this command.
     this.reports.kick();
-    const earlier = this.#absorbed.get(row.seq);
-    this.#absorbed.delete(row.seq);
     // A response about an earlier version needs no bookkeeping, whether or not the trackers still know it.
     if (!row.file || row.manifestHash || (row.method !== 'share_file' && row.method !== 'record_share')) return;
     const record = this.#records.get(row.userId, row.file);
@@ -515,8 +509,6 @@ export class Shares implements SharePort, OutboxOwner {
     if (!('error' in delivery) || isMtError(delivery.error, 'ALREADY_SHARED')) {
       this.markAnnounced(record, row.session);
     } else if (!record.published || isMtError(delivery.error, ...FILE_IS_GONE)) {
-      // A refused upload changes nothing. The copy returns before the share ends, which keeps their spare copies.
-      if (earlier && row.userId === this.session?.userId) this.#addBeside(earlier);
       // For example, the file was removed during its download.
       if (record.published && isMtError(delivery.error, 'NO_SUCH_FILE')) this.drop(record);
       else this.release(record);

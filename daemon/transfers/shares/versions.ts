@@ -66,7 +66,8 @@ export class ShareVersions {
     if (!session) return;
     // A local copy has become current: its removed file or earlier version was restored.
     const copy = this.find(file, manifestHash);
-    if (copy && !this.#owner.reports.isWithdrawn(copy)) {
+    // If an upload of the same content waits for its response, that share stays, because its file was read just now.
+    if (copy && !this.#owner.reports.isWithdrawn(copy) && !this.#owner.shareOf(copy)) {
       // Nothing was written, so if both have one path, only a check can tell which is there. A directory can have both.
       if (this.#owner.record(file)?.path === copy.path) this.keepAsEarlier(file, null);
       this.#owner.becomeVersion({ ...copy, comparedAtMs: NEVER_COMPARED }, session.token);
@@ -121,10 +122,15 @@ export class ShareVersions {
     if (before) this.add({ ...before, ...place });
   }
 
-  /** Turns the earlier copy of a content that has become the share into a spare copy of that share. */
-  absorb(share: ServableShare): void {
-    const copy = this.#record(share, share.manifestHash);
+  /**
+   * Turns the earlier copy of a content that has become the share into a spare copy of that share. The earlier copy,
+   * and its withdrawal by `stop_share`, last until the trackers accept the share, so that a refusal changes nothing.
+   */
+  absorb(share: ShareRecord): void {
+    const copy = this.isEmpty ? null : this.#record(share, share.manifestHash);
     if (copy && copy.path !== share.path) this.#keepAsSpare(copy);
+    if (!share.published) return;
+    this.#owner.reports.readmit(share);
     this.#delete(copy);
   }
 

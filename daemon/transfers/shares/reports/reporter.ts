@@ -89,12 +89,6 @@ export class CopyReporter {
     return this.#markOf(content)?.exclusion === 'withdrawn';
   }
 
-  /** As `isWithdrawn`, but also for a copy that an earlier release may have withdrawn. */
-  mayBeWithdrawn(content: NamedContent): boolean {
-    const mark = this.#markOf(content);
-    return mark !== undefined && mayBeWithdrawn(mark);
-  }
-
   /** Reports whether the trackers have recorded the copy as away. */
   isAway(content: NamedContent): boolean {
     return this.#markOf(content)?.isAway === true;
