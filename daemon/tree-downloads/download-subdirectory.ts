@@ -20,7 +20,8 @@ import type { ServableShare } from '../storage/database/share-table.ts';
 import { setPermissions } from '../storage/disk/permissions.ts';
 import { isUntouched } from '../transfers/download/newer-version.ts';
 import { isWrittenBefore } from '../transfers/download/old-content.ts';
-import { kindOf, signatureOf, signaturesOf, statOrNull } from './base/inspect.ts';
+import { findHiddenEdit } from '../transfers/shares/hidden-edits.ts';
+import { type HashedCopy, kindOf, signatureOf, signaturesOf, statOrNull } from './base/inspect.ts';
 import type { DownloadPorts } from './base/ports.ts';
 import {
   joinWarnings,
@@ -110,9 +111,9 @@ async function plan(run: TreeRun<SubdirectoryCall>): Promise<Planned<NamedEntry>
     if (!trustsTimes || record?.path !== join(destination.root, path) || record.corrupt) return null;
     const signature = `${kindOf(stats)} ${hexOf(record.manifestHash)}`;
     if (!isSameSignature(signature, wanted.get(path))) return null;
-    if (record.tree) return (await isUntouched(record)) ? signature : null;
+    if (record.tree) return (await isUntouched(record)) && !(await findHiddenEdit(record)) ? signature : null;
 
-    const isOlder = isWrittenBefore(stats.ctimeNs, destination.written?.verifiedAtMs ?? 0);
+    const isOlder = isWrittenBefore(stats.ctimeNs, record.scrubbedAtMs);
     return isOlder && stats.isFile() && sameFile(identityOf(stats), record) ? signature : null;
   };
   const options = { wanted, update, trusted, fetchesAgain, skipsExtras: true, comparesModes: false };
@@ -156,9 +157,8 @@ async function install(run: SubdirectoryRun): Promise<void> {
 
 async function report(run: SubdirectoryRun): Promise<Outcome> {
   const failure = failureOf(run);
-  const record = failure || run.detached.length > 0 ? {} : { verifiedAtMs: Date.now() };
   const warning = joinWarnings(run.warning, run.shareWarning);
-  return await reportWithLeftovers({ ...run, warning }, { failure, record });
+  return await reportWithLeftovers({ ...run, warning }, { failure, record: {} });
 }
 
 /** Gives the files that have the wanted content their executable bit and their share, where those are missing. */
@@ -175,10 +175,19 @@ async function keepCurrent(run: SubdirectoryRun): Promise<void> {
         setPermissions(run.installer.at(entry.path), { bits: null, executable: entry.executable });
       const added = found.content && shareFor(entry.fileName, entry.hash!, found.content, run);
       if (added) unshared.push(added);
+      else if (found.content) recordComparison(entry, found.content, run);
       complete(entry, run);
     });
   }
   await share(unshared, run);
+}
+
+/** Records that a share's file was read and has the wanted content, so that the next update need not read it. */
+function recordComparison({ fileName }: NamedEntry, content: HashedCopy, { groupId, shares }: SubdirectoryRun): void {
+  const { path, hash, comparedAtMs } = content;
+  const record = shares.record({ groupId, fileName });
+  if (record?.path === path && hexOf(record.manifestHash) === hash && comparedAtMs !== undefined)
+    shares.change(record, { scrubbedAtMs: comparedAtMs });
 }
 
 /**

@@ -43,9 +43,8 @@ export interface Written {
   readonly bundlePaths?: readonly string[] | undefined;
   /** The snapshot whose installation has begun and not ended. */
   readonly unfinished?: string | null;
-  /** Unix ms: when a run last wrote the record, and when one last left every file as wanted. */
+  /** Unix ms: when a run last wrote the record. */
   readonly writtenAtMs?: number;
-  readonly verifiedAtMs?: number;
   /** Of a finished snapshot: the stamps of its files (daemon/tree-downloads/plan/stamps.ts). */
   readonly stamps?: readonly string[];
   readonly features?: DiskFeatures | undefined;

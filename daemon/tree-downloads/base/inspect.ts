@@ -18,10 +18,12 @@ import { headOf } from '../../base/system/file-head.ts';
 import { identityOf, sameFile } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { fixedRuleOf, systemEntryOf } from '../../folder/rules/ignore.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
 import { type HashedManifest, hashBytes, withManifestHash } from '../../storage/disk/hash-bytes.ts';
 import type { Skips } from '../../storage/disk/tree/scan.ts';
 import type { HashedFile } from '../../storage/local-content/holder.ts';
+import { comparisonStartMs } from '../../transfers/shares/hidden-edits.ts';
 import { hashUpload, openUpload } from '../../transfers/shares/upload-source.ts';
 import type { Scanned, Signature } from '../core/download-plan.ts';
 import type { SubtreeEntry } from './write-subtree.ts';
@@ -31,7 +33,7 @@ export interface Hashing {
   readonly signal: AbortSignal;
 }
 
-export type HashedCopy = HashedFile & HashedManifest;
+export type HashedCopy = HashedFile & HashedManifest & Pick<ServableShare, 'comparedAtMs'>;
 
 /** A file or bundle on this disk that a download would destroy. */
 export type Candidate = Pick<HashedCopy, 'hash' | 'path' | 'inode' | 'sizeBytes'>;
@@ -70,11 +72,12 @@ export async function inspect(
       return { signature: `link ${portableTarget(readlinkSync(path)).normalize()}`, content: null };
     if (!stats.isFile() && !stats.isDirectory()) return UNREAD;
 
+    const comparedAtMs = comparisonStartMs();
     const isSmall = stats.isFile() && stats.size <= SMALL_FILE_BYTES_MAX;
     const content = isSmall
       ? { path, ...identityOf(stats), ...hashSmallFile(path) }
       : await hashWithoutMetadata(path, hashing, isExpected);
-    return content ? { signature: `${kindOf(stats)} ${content.hash}`, content } : UNREAD;
+    return content ? { signature: `${kindOf(stats)} ${content.hash}`, content: { ...content, comparedAtMs } } : UNREAD;
   } catch (error) {
     if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(errnoOf(error))) return UNREAD;
     throw error;

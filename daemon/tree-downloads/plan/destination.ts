@@ -166,10 +166,7 @@ export class Destination {
   }
 
   /** Stores the record. Before an installation it must be durable, or a power cut would leave unknown files. */
-  save(
-    state: Pick<Written, 'unfinished' | 'verifiedAtMs' | 'bundlePaths' | 'stamps'>,
-    { isDurable = false } = {},
-  ): void {
+  save(state: Pick<Written, 'unfinished' | 'bundlePaths' | 'stamps'>, { isDurable = false } = {}): void {
     const { ino, birthtimeNs, ctimeNs } = statSync(this.root, { bigint: true });
     const written: Written = {
       ...state,

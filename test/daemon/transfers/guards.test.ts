@@ -1,5 +1,6 @@
 // The guards of uploading, serving and downloading, through the control sockets of whole daemons and a real tracker.
 // The suites share one file, because loading the programs costs more than their tests.
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -9,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type MtError, nullOn } from '../../../codec/errors.ts';
+import { MtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
 import { TicketBearers } from '../../../daemon/network/peer/auth/ticket-bearers.ts';
@@ -54,6 +55,14 @@ function editInvisibly(path: string, text: string): void {
   const { atime, mtime } = fs.statSync(path);
   fs.writeFileSync(path, text, { flag: 'r+' });
   fs.utimesSync(path, atime, mtime);
+}
+
+/** As `editInvisibly`, for an mtime that Node cannot set to the nanosecond. */
+function editWithExactTime(path: string, text: string): void {
+  const reference = join(team.dir, 'reference');
+  execFileSync('touch', ['-r', path, reference]);
+  fs.writeFileSync(path, text, { flag: 'r+' });
+  execFileSync('touch', ['-r', reference, path]);
 }
 
 /** Gives a file an mtime that `editInvisibly` can restore to the nanosecond. */
@@ -224,31 +233,86 @@ testOrSkip(uploading, 'a write right after the start of a comparison has a later
   }
 });
 
-uploading('a refused upload of a removed file leaves its copy available for a restore', async () => {
+/** Leaves Bob with the only copy of the removed file "plan". */
+async function removeBobsOnlyCopy(): Promise<void> {
   await ann.publish('plan', 'plan');
   await bob.download('plan');
   fs.rmSync(ann.path('plan'));
   await ann.call('remove_file', file('plan'));
-  await ann.call('change_role', { ...group(), user_id: 'bob', role: 'reader' });
-  const { shares } = bob.daemon.context;
-  await until('the share has ended', () => !shares.record({ groupId: team.groupId, fileName: 'plan' }));
-  await failsWith('FORBIDDEN', bob.upload('plan'));
-  safety.is(shares.versions.of(team.groupId).length, 1);
+  await until('the share has ended', () => bobsPlan() === null);
+}
 
-  await ann.call('restore_file', { ...file('plan'), version: null });
+const bobsPlan = () => bob.daemon.context.shares.record({ groupId: team.groupId, fileName: 'plan' });
+const bobsEarlierCopies = () => bob.daemon.context.shares.versions.of(team.groupId);
+const makeBobReader = () => ann.call('change_role', { ...group(), user_id: 'bob', role: 'reader' });
+
+/** Uploads Bob's file, and logs him out. The upload reaches the trackers only after his session has ended. */
+async function uploadUntilLogout(name: string): Promise<void> {
+  const { client, shares } = bob.daemon.context;
+  const { command } = client;
+  const delay = mock.method(client, 'command', async (method, params, settings) => {
+    if (method === 'share_file') {
+      settings.onSend();
+      if (shares.session) throw new MtError('OUTCOME_UNKNOWN', 'No response');
+      await command.call(client, 'logout', {}, { session: settings.session });
+    }
+    return await command.call(client, method, params, settings);
+  });
+  try {
+    await failsWith('OUTCOME_UNKNOWN', bob.upload(name, { timeout_ms: 1_000 }));
+    await bob.call('logout', {});
+  } finally {
+    delay.mock.restore();
+  }
+  assert.is(shares.everyRecord().find(({ groupId }) => groupId === team.groupId).published, false);
+}
+
+const REFUSALS: Record<string, () => Promise<void>> = {
+  'at once': () => failsWith('FORBIDDEN', bob.upload('plan')),
+  'at the next login': async () => {
+    await uploadUntilLogout('plan');
+    await bob.login();
+    await until('the upload has ended', () => bobsPlan() === null, { timeoutMs: 10_000 });
+  },
+};
+for (const [when, refuse] of Object.entries(REFUSALS)) {
+  uploading(`a removed file's copy stays available for a restore if its upload is refused ${when}`, async () => {
+    await removeBobsOnlyCopy();
+    await makeBobReader();
+    await refuse();
+    safety.is(bobsEarlierCopies().length, 1);
+
+    await ann.call('restore_file', { ...file('plan'), version: null });
+    await ann.download('plan');
+    safety.is(ann.read('plan'), 'plan');
+  });
+}
+
+uploading("an accepted upload of a removed file's content keeps the earlier copy as a spare", async () => {
+  await removeBobsOnlyCopy();
+  bob.write('again/plan', 'plan');
+  await bob.upload('again/plan');
+  assert.is(bobsPlan().path, bob.path('again/plan'));
+  assert.equal(bobsEarlierCopies(), []);
+
+  fs.rmSync(bob.path('again/plan'));
+  await bob.daemon.context.shares.checkFile(bobsPlan());
   await ann.download('plan');
   safety.is(ann.read('plan'), 'plan');
 });
 
-uploading('an upload that is still unanswered at a logout ends if the next session is refused', async () => {
-  await bob.publish('plan', 'plan');
-  await ann.call('change_role', { ...group(), user_id: 'bob', role: 'reader' });
-  const record = () => bob.daemon.context.shares.record({ groupId: team.groupId, fileName: 'plan' });
-  Object.assign(record(), { published: false, announced: null });
-  await bob.call('logout', {});
-  await ann.call('remove_file', file('plan'));
+uploading("a removed file's copy no longer counts if it is edited while its upload waits for a login", async () => {
+  await removeBobsOnlyCopy();
+  await uploadUntilLogout('plan');
+  bob.write('plan', 'an edit');
   await bob.login();
-  await until('the upload has ended', () => record() === null, { timeoutMs: 10_000 });
+  const isUncounted = async () => {
+    // These daemons run no periodic check.
+    for (const { daemon } of [ann, bob]) await daemon.context.shares.versions.check(0);
+    const { files } = await ann.call('list_files', { ...group(), removed: true });
+    return files.every(({ copies }) => copies === 0);
+  };
+  await until('no copy counts', isUncounted, CUT_OFF);
 });
 
 uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {
@@ -708,6 +772,41 @@ downloading("a subdirectory's update keeps an edited file, also with force", asy
   const { fetched } = await download(true);
   safety.equal([bob.read('site/page'), fs.readFileSync(join(fetched!.kept_in!, 'page'), 'utf8')], ['second', 'edited']);
 });
+
+/** Each prepares Bob's download of "site/page", so that it calls `edit` after it has last seen that file's content. */
+const ARRIVALS: Record<string, (edit: () => void) => void> = {
+  'was fetched': (edit) => beforeNextCall(bob.daemon.context.shares.reports, 'wait', edit),
+  'was there already': (edit) => {
+    bob.write('site/page', 'the first text');
+    beforeNextCall(bob.daemon.context.shares, 'addAll', edit);
+  },
+};
+
+function beforeNextCall(object, method: string, action: () => void): void {
+  const spy = mock.method(object, method, (...args) => {
+    spy.mock.restore();
+    action();
+    return object[method](...args);
+  });
+}
+
+for (const [how, arrive] of Object.entries(ARRIVALS)) {
+  const title = `an update finds an edit that kept size and mtime, made during the download of a file that ${how}`;
+  testOrSkip(downloading, title, fakedClock, async () => {
+    const request = { ...group(), path: 'site', destination: bob.path(), detach: false, peer: null, update: true };
+    const download = () => bob.call('download_subdirectory', { ...request, force: false });
+    await ann.publish(fileNameOfPath('site/page'), 'the first text');
+    arrive(() => {
+      // The pauses stand for the time that the other files of a large directory take.
+      execFileSync('sleep', ['0.05']);
+      editWithExactTime(bob.path('site/page'), 'own work');
+      execFileSync('sleep', ['0.05']);
+    });
+    await download();
+    await failsWith('DESTINATION_EXISTS', download());
+    safety.ok(bob.read('site/page').startsWith('own work'));
+  });
+}
 
 downloading("an earlier version stays online from a spare copy after a subdirectory's update", async () => {
   const request = { ...group(), path: 'site', detach: false, peer: null, update: true, force: false };
