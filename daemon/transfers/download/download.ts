@@ -18,6 +18,7 @@ import { SourceTally } from '../../network/flow/source-tally.ts';
 import type { Admission } from '../../queue/admission.ts';
 import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
 import { restorePart } from '../fetch/part-file.ts';
@@ -27,6 +28,7 @@ import { requireSpace } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
 import { isDirectory, spaceToUnpack } from '../fetch/swarm/packed-tree.ts';
 import { downloadRow } from '../fetch/swarm/row.ts';
+import { NEVER_COMPARED } from '../shares/hidden-edits.ts';
 import type { DownloadContext } from './context.ts';
 import { flushFinished, recheckAndFlush } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
@@ -266,7 +268,8 @@ export class Download {
     if (this.record.phase === 'finishing') await restoreOldVersion(this.record);
     if (await hadFinalName(this.record)) {
       await giveFinalName(this.record, null);
-      return await this.#conclude(null);
+      // The user may have edited it since, so it counts as never compared and is due for a scrub.
+      return await this.#conclude({ ...(await shareOf(this.record)), comparedAtMs: NEVER_COMPARED });
     }
 
     if (this.open?.file.hasFailedFlush) this.#mustReopen = true;
@@ -427,13 +430,12 @@ export class Download {
       await this.#close();
       return await this.#run();
     }
-    if (finished !== 'cancelled') await this.#conclude(finished.index);
+    if (finished !== 'cancelled') await this.#conclude(await shareOf(this.record, finished.index));
   }
 
   /** Registers the renamed file as a share. It is flushed while it is already being served. */
-  async #conclude(index: Uint8Array | null): Promise<void> {
+  async #conclude(share: ServableShare): Promise<void> {
     const { ports, serving } = this.#context;
-    const share = await shareOf(this.record, index);
     this.#context.destinations.putFile(share);
     const open = this.open;
     if (open?.references) await open.file.useReferences(await referencedContentOf(share));

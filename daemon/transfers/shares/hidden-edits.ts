@@ -6,6 +6,9 @@ import { join } from 'node:path';
 import type { ShareChange, ShareRecord } from '../../storage/database/share-table.ts';
 import { readTreeIndex, withIdentity } from '../../storage/disk/tree/tree-index.ts';
 
+/** The time of comparison for a copy that has none on record, such as an earlier copy. It makes a scrub due. */
+export const NEVER_COMPARED = 0;
+
 /** A write gets the time of the system's last timer tick. That is up to 10 ms ago on Linux, and 16 ms on Windows. */
 const TICK_MS_MAX = 20;
 
@@ -22,7 +25,7 @@ export function comparisonStartMs(): number {
  * the disk's clock agreeing with the daemon's.
  */
 export async function mayHideEdit(record: ShareRecord): Promise<boolean> {
-  return (await findHiddenEdit({ ...record, scrubbedAtMs: 0 })) !== null;
+  return (await findHiddenEdit({ ...record, scrubbedAtMs: NEVER_COMPARED })) !== null;
 }
 
 /**

@@ -42,7 +42,7 @@ export function singleCopiesOf(shares: Shares): SingleCopies {
     async recheck(content) {
       const record = shares.shareOf(content);
       if (record) await shares.checkFile(record);
-      if (!record?.published) await shares.versions.checkOne(content);
+      else await shares.versions.checkOne(content);
     },
 
     async checkAll(signal) {
@@ -69,10 +69,12 @@ export function singleCopiesOf(shares: Shares): SingleCopies {
 /** Returns the state of a share or earlier copy at its last check, or null if the daemon offers neither. */
 function conditionOf(shares: Shares, content: NamedContent, needsAllPieces: boolean): Condition | null {
   const record = shares.shareOf(content);
-  // An upload whose file is gone is not sent again, so it must not hold up the report of an earlier copy.
-  const isStalled = record && !record.published && shares.files.problemOf(record);
-  if (!record || isStalled) return shares.reports.isWithdrawn(content) ? null : shares.versions.conditionOf(content);
-  if (!record.published) return 'unpublished';
+  if (!record) return shares.reports.isWithdrawn(content) ? null : shares.versions.conditionOf(content);
+  if (!record.published) {
+    // An upload whose file is gone is not sent again, so it must not hold up the report of a lost earlier copy.
+    const isLost = shares.files.problemOf(record) && shares.versions.conditionOf(content) === null;
+    return isLost ? null : 'unpublished';
+  }
   const isUnreadable = shares.files.problemOf(record) || isSilent(record.path) || (needsAllPieces && record.corrupt);
   return isUnreadable ? 'unreadable' : 'readable';
 }

@@ -13,12 +13,10 @@ import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earli
 import type { ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import type { SpareCopy } from '../../storage/database/spare-copy-table.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
+import { NEVER_COMPARED } from './hidden-edits.ts';
 import type { Shares } from './registry.ts';
 import { keyOf } from './reports/marks.ts';
 import { findAwaySpare, findIntactSpare, sparesOf } from './spares.ts';
-
-/** An earlier copy does not record when it was last read. As a share, it is therefore due for a scrub. */
-const NEVER_COMPARED = 0;
 
 /** No running fetch can be unaware of a replacement that is older than this. */
 const FETCH_MS_MAX = 60 * 60_000;

@@ -128,7 +128,9 @@ export class StagedFiles {
       const stats = lstatSync(installer.at(file.path), { bigint: true });
       const identity = tree ? { inode: stats.ino, sizeBytes: file.size, mtimeNs: 0n } : identityOf(stats);
       const path = join(directory.path, file.path);
-      installed.push({ groupId, fileName: file.fileName, path, manifest, manifestHash: file.hash!, tree, ...identity });
+      // The rename has set the ctime, perhaps in this millisecond. Any later ctime may be an edit.
+      const onDisk = { path, tree, ...identity, comparedAtMs: Date.now() + 1 };
+      installed.push({ groupId, fileName: file.fileName, manifest, manifestHash: file.hash!, ...onDisk });
       complete(file, run);
     }
     await flush(directory.path, [], [...new Set(installed.map(({ path }) => dirname(path)))]);

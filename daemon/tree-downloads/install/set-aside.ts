@@ -155,7 +155,8 @@ export function followCopies({ hash, inode }: Candidate, place: Partial<HashedCo
       if (share?.inode !== inode) continue;
       const moved = { ...share, ...place };
       if (shares.shareOf(share)) shares.relocate(share, moved);
-      else shares.versions.add(moved);
+      // While an upload waits for the trackers, the file can be a share and an earlier copy.
+      if (shares.versions.find(share, manifestHash)?.inode === inode) shares.versions.add(moved);
     }
   }
 }

@@ -304,15 +304,42 @@ uploading("an accepted upload of a removed file's content keeps the earlier copy
 uploading("a removed file's copy no longer counts if it is edited while its upload waits for a login", async () => {
   await removeBobsOnlyCopy();
   await uploadUntilLogout('plan');
-  bob.write('plan', 'an edit');
+  for (const member of [ann, bob]) member.write('plan', 'an edit');
   await bob.login();
-  const isUncounted = async () => {
+  await until('both copies are reported as lost', async () => {
+    const registries = [ann, bob].map(({ daemon }) => daemon.context.shares);
     // These daemons run no periodic check.
-    for (const { daemon } of [ann, bob]) await daemon.context.shares.versions.check(0);
-    const { files } = await ann.call('list_files', { ...group(), removed: true });
-    return files.every(({ copies }) => copies === 0);
-  };
-  await until('no copy counts', isUncounted, CUT_OFF);
+    for (const { versions } of registries) await versions.check(0);
+    return registries.every(({ versions, reports }) => versions.of(team.groupId).length + reports.pendingCount === 0);
+  });
+
+  // His heartbeats say that the file is missing, but only while he is online.
+  await bob.call('logout', {});
+  const { files } = await ann.call('list_files', { ...group(), removed: true });
+  await bob.login();
+  safety.is(files[0]?.copies ?? 0, 0);
+});
+
+uploading('a folder does not take over the earlier copy of a file whose upload waits', async () => {
+  await removeBobsOnlyCopy();
+  const { client, shares } = bob.daemon.context;
+  const { command } = client;
+  const delay = mock.method(client, 'command', async (method, params, settings) => {
+    if (method !== 'share_file') return await command.call(client, method, params, settings);
+    settings.onSend();
+    throw new MtError('OUTCOME_UNKNOWN', 'No response');
+  });
+  try {
+    await failsWith('OUTCOME_UNKNOWN', bob.upload('plan', { timeout_ms: 1_000 }));
+    await bob.call('sync', { ...group(), path: bob.path() });
+    await until('the folder is open', () => shares.folders.isReconciled(team.groupId), CUT_OFF);
+    safety.is(bobsPlan()?.published, false);
+  } finally {
+    delay.mock.restore();
+  }
+  const hasArrived = async () => (await listed()).includes('plan') && fs.existsSync(bob.path('plan'));
+  await until('the group and the folder have the file', hasArrived, CUT_OFF);
+  safety.is(bob.read('plan'), 'plan');
 });
 
 uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {
@@ -773,30 +800,24 @@ downloading("a subdirectory's update keeps an edited file, also with force", asy
   safety.equal([bob.read('site/page'), fs.readFileSync(join(fetched!.kept_in!, 'page'), 'utf8')], ['second', 'edited']);
 });
 
-/** Each prepares Bob's download of "site/page", so that it calls `edit` after it has last seen that file's content. */
-const ARRIVALS: Record<string, (edit: () => void) => void> = {
-  'was fetched': (edit) => beforeNextCall(bob.daemon.context.shares.reports, 'wait', edit),
-  'was there already': (edit) => {
-    bob.write('site/page', 'the first text');
-    beforeNextCall(bob.daemon.context.shares, 'addAll', edit);
-  },
-};
-
-function beforeNextCall(object, method: string, action: () => void): void {
-  const spy = mock.method(object, method, (...args) => {
+/** Runs an action when Bob's download has seen the content of its files, and is about to share them. */
+function beforeSharing(action: () => void): void {
+  const { shares } = bob.daemon.context;
+  const spy = mock.method(shares, 'addAll', (downloaded) => {
     spy.mock.restore();
     action();
-    return object[method](...args);
+    return shares.addAll(downloaded);
   });
 }
 
-for (const [how, arrive] of Object.entries(ARRIVALS)) {
+for (const how of ['was fetched', 'was there already']) {
   const title = `an update finds an edit that kept size and mtime, made during the download of a file that ${how}`;
   testOrSkip(downloading, title, fakedClock, async () => {
     const request = { ...group(), path: 'site', destination: bob.path(), detach: false, peer: null, update: true };
     const download = () => bob.call('download_subdirectory', { ...request, force: false });
     await ann.publish(fileNameOfPath('site/page'), 'the first text');
-    arrive(() => {
+    if (how === 'was there already') bob.write('site/page', 'the first text');
+    beforeSharing(() => {
       // The pauses stand for the time that the other files of a large directory take.
       execFileSync('sleep', ['0.05']);
       editWithExactTime(bob.path('site/page'), 'own work');

@@ -1415,8 +1415,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'an upload whose file is gone holds up the report of an earlier copy',
     file: 'daemon/transfers/shares/single-copies.ts',
-    find: ' || isStalled',
-    replace: '',
+    find: "isLost ? null : 'unpublished'",
+    replace: "'unpublished'",
     test: [TRANSFERS, 'edited while its upload waits for a login'],
   },
   {
@@ -1432,6 +1432,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: 'isWrittenBefore(stats.ctimeNs, record.scrubbedAtMs)',
     replace: 'true',
     test: [TRANSFERS, 'an update finds an edit that kept size and mtime'],
+  },
+  {
+    name: 'a folder takes over the earlier copy of a waiting upload',
+    file: 'daemon/folder/engine/commands/import.ts',
+    find: 'shares.shareOf(single)?.published === false',
+    replace: "'published' in single && !single.published",
+    test: [TRANSFERS, 'the earlier copy of a file whose upload waits'],
   },
   {
     name: 'a download dates the comparison of an existing file at its own end',

@@ -102,8 +102,9 @@ function take({ workspace, scanner, rules, shares }: ImportDeps, single: Single)
   const path = diskPath.normalize();
   const isArchived = workspace.hasMarker && parentOf(diskPath) === workspace.archiveDirectory;
   if (!isArchived && rules.ignoredBy(path, single.tree !== null) !== null) return 'left';
-  // The registry reports the share again when the trackers have acknowledged it.
-  if ('published' in single && !single.published) return 'left';
+  // The registry reports the share again when the trackers have acknowledged it. An earlier copy of the same content
+  // waits too, since taking it would end the upload.
+  if (shares.shareOf(single)?.published === false) return 'left';
 
   const local = importedEntry(single);
   if (!isArchived && path !== pathOfFileName(single.fileName)) {
