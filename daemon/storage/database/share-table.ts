@@ -2,6 +2,9 @@ import type { FileRef } from '../../../codec/ids.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { Table, withoutFsync } from './database.ts';
 
+/** The time of comparison for a copy that has none on record, such as an earlier copy. It makes a scrub due. */
+export const NEVER_COMPARED = 0;
+
 /** A file on this daemon's disk that it may serve, as the share registry knows it. */
 export interface ServableShare extends FileRef {
   /** Absolute. */

@@ -49,10 +49,14 @@ async function publishPending(deps: AnnouncerDeps, session: StoredSession, signa
   const { shares } = deps;
   while (!signal.aborted) {
     const left = unannounced(shares).filter(({ published }) => !published);
-    const readable = left.filter((record) => !shares.files.problemOf(record));
+    // An upload of this session is in the outbox. If both sent it, its command would get the wrong response.
+    const ready = [...Map.groupBy(left, ({ groupId }) => groupId)].flatMap(([groupId, records]) => {
+      const queued = shares.queuedNames(groupId);
+      return records.filter((record) => !queued.has(record.fileName) && !shares.files.problemOf(record));
+    });
     const queue = fastq.promise((record: ShareRecord) => publish(deps, session, record, signal), CONCURRENCY);
-    const done = await Promise.all(readable.map((record) => queue.push(record)));
-    if (done.every(Boolean) && readable.length === left.length) return;
+    const done = await Promise.all(ready.map((record) => queue.push(record)));
+    if (done.every(Boolean) && ready.length === left.length) return;
     await sleep(RETRY_MS * (0.5 + Math.random()), null, { signal, ref: false }).catch(() => {});
   }
 }

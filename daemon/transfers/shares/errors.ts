@@ -33,3 +33,12 @@ export function unrecordedDownloadWarning(error: MtError): string {
     ? `The file is complete. The trackers do not know yet that others can fetch it from you (${why}); the daemon will tell them.`
     : `The file is complete, but others cannot fetch it from you: ${why}.`;
 }
+
+/** Returns the error of an upload whose share ended, as by `mt stop_share`, while it waited for the trackers. */
+export function uploadEndedError({ groupId, fileName }: FileRef): MtError {
+  return new MtError(
+    'NO_SUCH_SHARE',
+    `The share of "${fileName}" ended before the trackers confirmed its upload`,
+    withCommand('See whether the group has the file with: ', `mt list_files ${groupId}`),
+  );
+}

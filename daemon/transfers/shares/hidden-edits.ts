@@ -3,11 +3,8 @@
 // differ.
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ShareChange, ShareRecord } from '../../storage/database/share-table.ts';
+import { NEVER_COMPARED, type ShareChange, type ShareRecord } from '../../storage/database/share-table.ts';
 import { readTreeIndex, withIdentity } from '../../storage/disk/tree/tree-index.ts';
-
-/** The time of comparison for a copy that has none on record, such as an earlier copy. It makes a scrub due. */
-export const NEVER_COMPARED = 0;
 
 /** A write gets the time of the system's last timer tick. That is up to 10 ms ago on Linux, and 16 ms on Windows. */
 const TICK_MS_MAX = 20;

@@ -21,7 +21,13 @@ import type {
   ShareTable,
 } from '../../storage/database/share-table.ts';
 import { type SpareCopy, SpareCopyTable } from '../../storage/database/spare-copy-table.ts';
-import { FILE_IS_GONE, notSharedHere, unrecordedDownloadWarning, unreportedStopError } from './errors.ts';
+import {
+  FILE_IS_GONE,
+  notSharedHere,
+  unrecordedDownloadWarning,
+  unreportedStopError,
+  uploadEndedError,
+} from './errors.ts';
 import { type FileCheck, type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
 import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, type VerifiedCopy } from './records.ts';
@@ -246,7 +252,10 @@ export class Shares implements SharePort, OutboxOwner {
     });
     try {
       const answer = await this.#deps.outbox.wait(row, { timeoutMs, withdrawable: true });
-      return { newFile: (answer as { new_file: boolean }).new_file };
+      // The outbox sends nothing for a share that has ended.
+      const { new_file } = answer as { new_file?: boolean };
+      if (new_file === undefined) throw uploadEndedError(share);
+      return { newFile: new_file };
     } catch (error) {
       if (isMtError(error, 'ALREADY_SHARED')) return { newFile: false };
       throw error;
@@ -489,6 +498,11 @@ export class Shares implements SharePort, OutboxOwner {
     // Another user's share is announced again at that user's next login.
     if (known.userId === this.session?.userId) this.versions.absorb(accepted);
     this.folders.onShared(known.groupId, known.path);
+  }
+
+  /** Returns the names of the group's files that have a command in the outbox. */
+  queuedNames(groupId: string): Set<string> {
+    return this.#deps.outbox.pendingNames(groupId);
   }
 
   payload(row: OutboxRow): OutboxPayload | null {

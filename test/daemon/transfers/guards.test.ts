@@ -16,6 +16,7 @@ import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files
 import { TicketBearers } from '../../../daemon/network/peer/auth/ticket-bearers.ts';
 import { PeerServer } from '../../../daemon/network/peer/serve/peer-server.ts';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
+import { announceShares } from '../../../daemon/transfers/shares/announcer.ts';
 import { comparisonStartMs } from '../../../daemon/transfers/shares/hidden-edits.ts';
 import { MovedShareFinder } from '../../../daemon/transfers/shares/integrity/finder.ts';
 import { relocateOne } from '../../../daemon/transfers/shares/integrity/relocate.ts';
@@ -246,24 +247,28 @@ const bobsPlan = () => bob.daemon.context.shares.record({ groupId: team.groupId,
 const bobsEarlierCopies = () => bob.daemon.context.shares.versions.of(team.groupId);
 const makeBobReader = () => ann.call('change_role', { ...group(), user_id: 'bob', role: 'reader' });
 
-/** Uploads Bob's file, and logs him out. The upload reaches the trackers only after his session has ended. */
-async function uploadUntilLogout(name: string): Promise<void> {
-  const { client, shares } = bob.daemon.context;
+/** Makes the uploads in Bob's outbox fail as if their responses were lost, for as long as `isHeld` says so. */
+function holdUploads(isHeld: () => boolean = () => true): Disposable {
+  const { client } = bob.daemon.context;
   const { command } = client;
-  const delay = mock.method(client, 'command', async (method, params, settings) => {
-    if (method === 'share_file') {
+  const spy = mock.method(client, 'command', async (method, params, settings) => {
+    if (method === 'share_file' && settings.onSend) {
       settings.onSend();
-      if (shares.session) throw new MtError('OUTCOME_UNKNOWN', 'No response');
+      if (isHeld()) throw new MtError('OUTCOME_UNKNOWN', 'No response');
+      // The trackers end his session before they receive the upload.
       await command.call(client, 'logout', {}, { session: settings.session });
     }
     return await command.call(client, method, params, settings);
   });
-  try {
-    await failsWith('OUTCOME_UNKNOWN', bob.upload(name, { timeout_ms: 1_000 }));
-    await bob.call('logout', {});
-  } finally {
-    delay.mock.restore();
-  }
+  return { [Symbol.dispose]: () => spy.mock.restore() };
+}
+
+/** Uploads Bob's file, and logs him out before the upload has a response. */
+async function uploadUntilLogout(name: string): Promise<void> {
+  const { shares } = bob.daemon.context;
+  using _ = holdUploads(() => shares.session !== null);
+  await failsWith('OUTCOME_UNKNOWN', bob.upload(name, { timeout_ms: 1_000 }));
+  await bob.call('logout', {});
   assert.is(shares.everyRecord().find(({ groupId }) => groupId === team.groupId).published, false);
 }
 
@@ -322,24 +327,29 @@ uploading("a removed file's copy no longer counts if it is edited while its uplo
 
 uploading('a folder does not take over the earlier copy of a file whose upload waits', async () => {
   await removeBobsOnlyCopy();
-  const { client, shares } = bob.daemon.context;
-  const { command } = client;
-  const delay = mock.method(client, 'command', async (method, params, settings) => {
-    if (method !== 'share_file') return await command.call(client, method, params, settings);
-    settings.onSend();
-    throw new MtError('OUTCOME_UNKNOWN', 'No response');
-  });
-  try {
+  {
+    using _ = holdUploads();
     await failsWith('OUTCOME_UNKNOWN', bob.upload('plan', { timeout_ms: 1_000 }));
     await bob.call('sync', { ...group(), path: bob.path() });
-    await until('the folder is open', () => shares.folders.isReconciled(team.groupId), CUT_OFF);
+    await until('the folder is open', () => bob.daemon.context.shares.folders.isReconciled(team.groupId), CUT_OFF);
     safety.is(bobsPlan()?.published, false);
-  } finally {
-    delay.mock.restore();
   }
   const hasArrived = async () => (await listed()).includes('plan') && fs.existsSync(bob.path('plan'));
   await until('the group and the folder have the file', hasArrived, CUT_OFF);
   safety.is(bob.read('plan'), 'plan');
+});
+
+uploading('an upload that waits in the outbox is not sent a second time, and stop_share ends it', async () => {
+  using _ = holdUploads();
+  bob.write('plan', 'plan');
+  const upload = failsWith('NO_SUCH_SHARE', bob.upload('plan'));
+  await until('the upload waits', () => bobsPlan() !== null);
+  const { client, shares } = bob.daemon.context;
+  await announceShares({ client, shares, log: pino({ level: 'silent' }) }, shares.session, AbortSignal.timeout(500));
+  const sent = await listed();
+  await bob.call('stop_share', file('plan'));
+  await upload;
+  safety.equal(sent, []);
 });
 
 uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {

@@ -1441,6 +1441,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'the earlier copy of a file whose upload waits'],
   },
   {
+    name: 'the announcer sends an upload that is in the outbox',
+    file: 'daemon/transfers/shares/announcer.ts',
+    find: '!queued.has(record.fileName) && ',
+    replace: '',
+    test: [TRANSFERS, 'an upload that waits in the outbox'],
+  },
+  {
     name: 'a download dates the comparison of an existing file at its own end',
     file: 'daemon/tree-downloads/base/inspect.ts',
     find: '{ ...content, comparedAtMs }',
