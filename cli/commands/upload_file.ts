@@ -63,6 +63,7 @@ To publish a new version, add --replace. Members who have the old version then f
     'FILE_EXISTS',
     'ALREADY_SHARED',
     'INTEGRITY',
+    'NO_SUCH_SHARE',
     'TIMEOUT',
     'NEEDS_ATTENTION',
   ] as const;

@@ -18,7 +18,7 @@ import { SourceTally } from '../../network/flow/source-tally.ts';
 import type { Admission } from '../../queue/admission.ts';
 import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
-import { NEVER_COMPARED, type ServableShare } from '../../storage/database/share-table.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
 import { restorePart } from '../fetch/part-file.ts';
@@ -30,7 +30,7 @@ import { isDirectory, spaceToUnpack } from '../fetch/swarm/packed-tree.ts';
 import { downloadRow } from '../fetch/swarm/row.ts';
 import type { DownloadContext } from './context.ts';
 import { flushFinished, recheckAndFlush } from './durability.ts';
-import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
+import { finishWhole, giveFinalName, hadFinalName, shareOf, shareOfResumed } from './finish.ts';
 import { discardStaging, referencedContentOf } from './finish-tree.ts';
 import { newerVersion, switchToNewerVersion } from './newer-version.ts';
 import { chooseBasis } from './placement.ts';
@@ -267,8 +267,7 @@ export class Download {
     if (this.record.phase === 'finishing') await restoreOldVersion(this.record);
     if (await hadFinalName(this.record)) {
       await giveFinalName(this.record, null);
-      // The user may have edited it since, so it counts as never compared and is due for a scrub.
-      return await this.#conclude({ ...(await shareOf(this.record)), comparedAtMs: NEVER_COMPARED });
+      return await this.#conclude(await shareOfResumed(this.record));
     }
 
     if (this.open?.file.hasFailedFlush) this.#mustReopen = true;

@@ -15,7 +15,7 @@ import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { ReplacedFile, SharePort } from '../../network/flow/ports.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
-import type { ServableShare } from '../../storage/database/share-table.ts';
+import { NEVER_COMPARED, type ServableShare } from '../../storage/database/share-table.ts';
 import { moveIntoPlace } from '../../storage/disk/into-place.ts';
 import type { PieceDisk } from '../../storage/disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../../storage/disk/piece-file.ts';
@@ -307,6 +307,15 @@ export async function shareOf(record: DownloadRecord, index: Uint8Array | null =
   const stat = await lstat(destination, { bigint: true });
   if (!stat.isFile() || stat.ino !== record.inode) throw replacedError(destination);
   return { groupId, fileName, path: destination, manifest, manifestHash, ...identityOf(stat) };
+}
+
+/**
+ * As `shareOf`, for a file that got its name in an earlier attempt. The user may have edited it since, so it counts as
+ * never compared. After a reboot it is read again instead, and a scrub must not take lost pieces for an edit.
+ */
+export async function shareOfResumed(record: DownloadRecord): Promise<ServableShare> {
+  const share = await shareOf(record);
+  return record.bootId === bootId().toString('hex') ? { ...share, comparedAtMs: NEVER_COMPARED } : share;
 }
 
 /** Makes a finished file durable. Its map is then no longer needed. */

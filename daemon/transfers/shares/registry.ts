@@ -238,7 +238,8 @@ export class Shares implements SharePort, OutboxOwner {
   /**
    * Registers an uploaded file as a share. It is stored first, so that trackers and daemon agree after a crash at any
    * point.
-   * @returns whether the group had no such file. @throws MtError as the trackers decided; then it is no share.
+   * @returns whether the group had no such file.
+   * @throws MtError as the trackers decided, or NO_SUCH_SHARE if the share ended meanwhile; then it is no share.
    */
   async publish(share: ServableShare, timeoutMs?: number): Promise<{ newFile: boolean }> {
     const { userId } = this.#requireSession();

@@ -69,11 +69,12 @@ export function singleCopiesOf(shares: Shares): SingleCopies {
 /** Returns the state of a share or earlier copy at its last check, or null if the daemon offers neither. */
 function conditionOf(shares: Shares, content: NamedContent, needsAllPieces: boolean): Condition | null {
   const record = shares.shareOf(content);
-  if (!record) return shares.reports.isWithdrawn(content) ? null : shares.versions.conditionOf(content);
-  if (!record.published) {
+  if (!record?.published) {
+    const earlier = shares.reports.isWithdrawn(content) ? null : shares.versions.conditionOf(content);
+    if (!record) return earlier;
     // An upload whose file is gone is not sent again, so it must not hold up the report of a lost earlier copy.
-    const isLost = shares.files.problemOf(record) && shares.versions.conditionOf(content) === null;
-    return isLost ? null : 'unpublished';
+    const isLost = shares.files.problemOf(record) && earlier !== 'readable';
+    return isLost ? earlier : 'unpublished';
   }
   const isUnreadable = shares.files.problemOf(record) || isSilent(record.path) || (needsAllPieces && record.corrupt);
   return isUnreadable ? 'unreadable' : 'readable';

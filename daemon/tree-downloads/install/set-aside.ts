@@ -152,11 +152,10 @@ export function followCopies({ hash, inode }: Candidate, place: Partial<HashedCo
   for (const groupId of shares.groups()) {
     for (const fileName of shares.namesOf(groupId, manifestHash)) {
       const share = shares.find({ groupId, fileName }, manifestHash);
-      if (share?.inode !== inode) continue;
-      const moved = { ...share, ...place };
-      if (shares.shareOf(share)) shares.relocate(share, moved);
-      // While an upload waits for the trackers, the file can be a share and an earlier copy.
-      if (shares.versions.find(share, manifestHash)?.inode === inode) shares.versions.add(moved);
+      // While an upload waits for the trackers, a content can be both a share and an earlier copy.
+      const earlier = shares.versions.find({ groupId, fileName }, manifestHash);
+      if (share?.inode === inode && shares.shareOf(share)) shares.relocate(share, { ...share, ...place });
+      if (share && earlier?.inode === inode) shares.versions.add({ ...earlier, ...place });
     }
   }
 }

@@ -13,9 +13,13 @@ import * as assert from 'uvu/assert';
 import { MtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
+import { bootId } from '../../../codec/system/process/boot.ts';
 import { TicketBearers } from '../../../daemon/network/peer/auth/ticket-bearers.ts';
 import { PeerServer } from '../../../daemon/network/peer/serve/peer-server.ts';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
+import { NEVER_COMPARED } from '../../../daemon/storage/database/share-table.ts';
+import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
+import { shareOfResumed } from '../../../daemon/transfers/download/finish.ts';
 import { announceShares } from '../../../daemon/transfers/shares/announcer.ts';
 import { comparisonStartMs } from '../../../daemon/transfers/shares/hidden-edits.ts';
 import { MovedShareFinder } from '../../../daemon/transfers/shares/integrity/finder.ts';
@@ -267,7 +271,7 @@ function holdUploads(isHeld: () => boolean = () => true): Disposable {
 async function uploadUntilLogout(name: string): Promise<void> {
   const { shares } = bob.daemon.context;
   using _ = holdUploads(() => shares.session !== null);
-  await failsWith('OUTCOME_UNKNOWN', bob.upload(name, { timeout_ms: 1_000 }));
+  await failsWith('OUTCOME_UNKNOWN', bob.upload(name, { timeout_ms: 3_000 }));
   await bob.call('logout', {});
   assert.is(shares.everyRecord().find(({ groupId }) => groupId === team.groupId).published, false);
 }
@@ -329,7 +333,7 @@ uploading('a folder does not take over the earlier copy of a file whose upload w
   await removeBobsOnlyCopy();
   {
     using _ = holdUploads();
-    await failsWith('OUTCOME_UNKNOWN', bob.upload('plan', { timeout_ms: 1_000 }));
+    await failsWith('OUTCOME_UNKNOWN', bob.upload('plan', { timeout_ms: 3_000 }));
     await bob.call('sync', { ...group(), path: bob.path() });
     await until('the folder is open', () => bob.daemon.context.shares.folders.isReconciled(team.groupId), CUT_OFF);
     safety.is(bobsPlan()?.published, false);
@@ -838,6 +842,15 @@ for (const how of ['was fetched', 'was there already']) {
     safety.ok(bob.read('site/page').startsWith('own work'));
   });
 }
+
+downloading('a download that finishes late counts as never compared, except after a reboot', async () => {
+  const destination = bob.write('plan', 'plan');
+  const record = { destination, manifest: hashBytes(Buffer.from('plan')).manifest };
+  const resumed = (boot: string) =>
+    shareOfResumed({ ...record, inode: fs.statSync(destination, { bigint: true }).ino, bootId: boot });
+  safety.is((await resumed(bootId().toString('hex'))).comparedAtMs, NEVER_COMPARED);
+  safety.is((await resumed('an earlier boot')).comparedAtMs, undefined);
+});
 
 downloading("an earlier version stays online from a spare copy after a subdirectory's update", async () => {
   const request = { ...group(), path: 'site', detach: false, peer: null, update: true, force: false };

@@ -1415,7 +1415,7 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'an upload whose file is gone holds up the report of an earlier copy',
     file: 'daemon/transfers/shares/single-copies.ts',
-    find: "isLost ? null : 'unpublished'",
+    find: "isLost ? earlier : 'unpublished'",
     replace: "'unpublished'",
     test: [TRANSFERS, 'edited while its upload waits for a login'],
   },
