@@ -37,7 +37,8 @@ export function withShares(body: (parts: TestShares) => Promise<void>): () => Pr
 
 function open(home: string): TestShares {
   const db = openDaemonDatabase(join(home, 'store.sqlite'));
-  const outbox = { add: () => ({}), kick: () => {}, wait: async () => ({}), pendingNames: () => new Set() } as never;
+  const wait = async () => ({ new_file: true });
+  const outbox = { add: () => ({}), kick: () => {}, wait, pendingNames: () => new Set() } as never;
   const client = { command: async () => ({ unknown: [], removed: [], over_limit: [] }) } as never;
   const shares = new Shares({ db, table: new ShareTable(db), client, outbox, log, onStopped: () => {} });
   shares.session = { userId: 'bob', token: 'b'.repeat(32) };
