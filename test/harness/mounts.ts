@@ -84,6 +84,10 @@ export async function withDrive(mounting: Promise<RunningMount>, body: (mount: R
   const mount = await mounting;
   try {
     await body(mount);
+  } catch (error) {
+    // A program sees only an errno. The drive prints the cause.
+    console.log(`── mt mount ${mount.directory ?? mount.url}\n${mount.mt.stderr}`);
+    throw error;
   } finally {
     await mount.stop();
     if (mount.directory && isMounted(mount.directory)) execFileSync('fusermount3', ['-uz', mount.directory]);
