@@ -11,6 +11,7 @@ import { hexOf } from '../../base/system/hex.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
 import { uploadFile } from '../../folder/service/upload.ts';
 import { columnsIn } from '../../network/trackers/listing.ts';
+import { stopAndReadmit } from '../../transfers/shares/record-comparison.ts';
 import { cloneErrorOf } from '../base/clone.ts';
 import { type ControlContext, type ControlHandlers, callOptions, fileRefOf } from '../base/context.ts';
 import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
@@ -19,7 +20,8 @@ const HISTORY_EVENTS_AT_ONCE = 2 * HISTORY_LATEST_EVENTS;
 
 type Methods = 'list_files' | 'history' | 'upload_file' | 'stop_share';
 
-export function fileHandlers({ client, session, shares, uploads, folders }: ControlContext): ControlHandlers<Methods> {
+export function fileHandlers(context: ControlContext): ControlHandlers<Methods> {
+  const { client, session, shares, uploads, folders } = context;
   return {
     list_files: async ({ group_id, removed, in_pages, brief, ...rest }, { signal, emit }) => {
       const isOutdated = (fileName: string) => isCopyOutdated({ folders, shares }, { groupId: group_id, fileName });
@@ -85,7 +87,8 @@ export function fileHandlers({ client, session, shares, uploads, folders }: Cont
     stop_share: async (params) => {
       const file = fileRefOf(params);
       if (!params.yes) await requireSnapshotsIntact(client, params);
-      await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
+      const stop = async () => await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
+      await stopAndReadmit(context, file, stop);
       return {};
     },
   };

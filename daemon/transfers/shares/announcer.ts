@@ -39,9 +39,13 @@ export async function announceShares(deps: AnnouncerDeps, session: StoredSession
   await Promise.all([shares.reports.wait(marks, signal), publishPending(deps, session, signal)]);
 }
 
-/** Has a new session report the copies of earlier versions. A suspension or retirement has removed their record. */
+/**
+ * Has a new session report the copies of earlier versions. A suspension or retirement has removed their record.
+ * A withdrawn copy is left out, because its report would end a record that `stop_share` has left.
+ */
 export function markEarlierCopies({ versions, reports }: Shares): void {
-  reports.mark([...versions.groups()].flatMap((groupId) => versions.of(groupId)));
+  const copies = [...new Set(versions.groups())].flatMap((groupId) => versions.of(groupId));
+  reports.mark(copies.filter((copy) => !reports.isWithdrawn(copy)));
 }
 
 /** Publishes the new shares that an earlier session could not. */

@@ -1,17 +1,20 @@
 // Corrects the trackers' record of this daemon's single copies: after an upgrade, after the cluster was restored from a
-// backup, and about once a week. It only reads the record. The reporter sends the differences, so a record that is
-// right costs no log entry.
+// backup, after some `stop_share` commands, and about once a week. It only reads the record. The reporter sends the
+// differences, so a record that is right costs no log entry.
 
 import { isMtError, toMtError } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import type { Outbox } from '../../network/trackers/outbox.ts';
 import type { ReconcileDeps } from './lost-versions.ts';
+import { RECORD_MS_MAX } from './registry.ts';
 import { keyOf } from './reports/marks.ts';
 
 /** The time to the next comparison is random within this range, so that the daemons of a cluster spread out. */
 const INTERVAL_MS = { min: 6 * DAY_MS, max: 8 * DAY_MS };
 
 type Deps = ReconcileDeps & { readonly outbox: Outbox };
+type StopDeps = Omit<ReconcileDeps, 'log'>;
 
 /**
  * Compares the record of these groups, if that is due. It stays due until every group has been compared. Never rejects.
@@ -44,6 +47,37 @@ export async function compareRecordIfDue(deps: Deps, groupIds: readonly string[]
   }
 }
 
+/**
+ * Runs a `stop_share`, and then readmits the earlier copies that it has left. The daemon withdraws every copy under the
+ * name, but the trackers keep those of a deleted file that had this name, so that it stays restorable.
+ */
+export async function stopAndReadmit(deps: StopDeps, file: FileRef, stop: () => Promise<void>): Promise<void> {
+  if (deps.shares.versions.named(file).length === 0) return await stop();
+  try {
+    await stop();
+  } catch (error) {
+    // The stop may reach the trackers later.
+    makeComparisonDue(deps);
+    throw error;
+  }
+  await readmitRecorded(deps, file).catch(() => makeComparisonDue(deps));
+}
+
+async function readmitRecorded({ client, shares }: StopDeps, { groupId, fileName }: FileRef): Promise<void> {
+  const wasWithdrawn = shares.reports.withdrawnNow();
+  for await (const { copies } of client.pages('list_own_copies', { group_id: groupId }, { timeoutMs: RECORD_MS_MAX })) {
+    for (const { manifest_hash } of copies.filter(({ file_name }) => file_name === fileName)) {
+      const content = { groupId, fileName, manifestHash: manifest_hash };
+      if (wasWithdrawn(content) && !shares.folders.holds(groupId, manifest_hash)) shares.reports.readmit(content);
+    }
+  }
+}
+
+function makeComparisonDue({ settings }: StopDeps): void {
+  const due = (settings.get('copies_compared') ?? []).map((row) => ({ ...row, dueAtMs: 0 }));
+  settings.set('copies_compared', due);
+}
+
 /** @returns false if it must be repeated, because a folder or a queued command has yet to finish. */
 async function compareGroup(
   { client, shares, outbox }: Deps,
@@ -64,8 +98,10 @@ async function compareGroup(
       for (const { file_name, manifest_hash, away } of copies) {
         const content = { groupId, fileName: file_name, manifestHash: manifest_hash };
         unseen.delete(keyOf('', content));
-        // `stop_share` has left this one, such as the copy of a deleted file that had the same name.
-        if (wasWithdrawn(content) && !shares.folders.holds(groupId, manifest_hash)) shares.reports.readmit(content);
+        // `stop_share` has left this one, such as the copy of a deleted file that had the same name. A cluster that
+        // was restored from a backup proves no such thing, since it may have forgotten the stop.
+        const isLeft = wasWithdrawn(content) && (isRoutine || !shares.reports.isWithdrawn(content));
+        if (isLeft && !shares.folders.holds(groupId, manifest_hash)) shares.reports.readmit(content);
         if (!shares.reports.compare(content, away ? 'away' : 'hold')) isComplete = false;
       }
     }

@@ -356,6 +356,38 @@ uploading('an upload that waits in the outbox is not sent a second time, and sto
   safety.equal(sent, []);
 });
 
+const STOPS: Record<string, () => Promise<unknown>> = {
+  'the name is uploaded again': async () => {
+    await bob.call('stop_share', file('plan'));
+    await bob.publish('third/plan', 'third file');
+  },
+  'the comparison fails and he logs in again': async () => {
+    const reading = mock.method(bob.daemon.context.client, 'pages', () => {
+      throw new MtError('TRACKER_UNREACHABLE', 'No response');
+    });
+    await bob.call('stop_share', file('plan')).finally(() => reading.mock.restore());
+    await bob.call('logout', {});
+    await bob.login();
+  },
+};
+for (const [when, stop] of Object.entries(STOPS)) {
+  uploading(`stop_share leaves the copy of a deleted file of that name counted, also if ${when}`, async () => {
+    await removeBobsOnlyCopy();
+    const flush = ({ daemon }) => daemon.context.shares.reports.flush(AbortSignal.timeout(15_000));
+    ann.write('plan', 'an edit');
+    await until("Ann's copy has ended", async () => {
+      await ann.daemon.context.shares.versions.check(0);
+      return ann.daemon.context.shares.contentsOf({ groupId: team.groupId, fileName: 'plan' }).length === 0;
+    });
+    await bob.publish('second/plan', 'second file');
+    await Promise.all([ann, bob].map(flush));
+    await stop();
+    await flush(bob);
+    const { versions } = await ann.call('list_versions', file('plan'));
+    safety.is(versions.find(({ size }) => size === 'plan'.length)?.copies, 1);
+  });
+}
+
 uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {
   await ann.publish('shared', 'shared');
   afterHashing(async () => {

@@ -1448,6 +1448,27 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'an upload that waits in the outbox'],
   },
   {
+    name: 'stop_share forgets which copies the trackers have kept',
+    file: 'daemon/transfers/shares/record-comparison.ts',
+    find: 'if (deps.shares.versions.named(file).length === 0) return',
+    replace: 'return',
+    test: [TRANSFERS, 'stop_share leaves the copy of a deleted file'],
+  },
+  {
+    name: 'a login releases the copies that stop_share has left',
+    file: 'daemon/transfers/shares/announcer.ts',
+    find: '!reports.isWithdrawn(copy)',
+    replace: 'copy',
+    test: [TRANSFERS, 'stop_share leaves the copy of a deleted file'],
+  },
+  {
+    name: 'a restored cluster undoes a stop_share',
+    file: 'daemon/transfers/shares/record-comparison.ts',
+    find: '(isRoutine || !shares.reports.isWithdrawn(content))',
+    replace: 'true',
+    test: ['daemon/transfers/shares/reports/reporter', 'restored from before a stop_share'],
+  },
+  {
     name: 'a download dates the comparison of an existing file at its own end',
     file: 'daemon/tree-downloads/base/inspect.ts',
     find: '{ ...content, comparedAtMs }',

@@ -56,6 +56,8 @@ const STORIES = {
     'ann publish path=src/a n=1; ann publish path=dl/a n=2 force; ann sync path=Team; ann wait; ann suspension name=a n=3; ann retirement name=a n=4 off; ann reinvitation name=a n=5',
   'a folder notices an edit in an item that it has taken over':
     'cat publish_item path=src/i/a n=1; cat sync path=src; cat write path=src/i/a n=2 inPlace',
+  "a deleted file's copy that stop_share has left no longer counts when its disk is unplugged":
+    'ann publish path=src/a n=1; ann remove name=a; ann publish path=src2/a n=2; ann publish path=dl/a n=3; cat get name=a to=dl/a; ann stop_share name=a; ann unplug path=src',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
   'a folder does not declare an earlier version that stop_share has withdrawn':

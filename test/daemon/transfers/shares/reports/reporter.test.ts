@@ -212,6 +212,18 @@ test('a copy that stop_share has withdrawn is not announced by a new download, a
   safety.equal(await copies(), [1, 2, 1]);
 });
 
+test('a cluster that was restored from before a stop_share does not get the withdrawn copy back', async () => {
+  await bobHasBoth();
+  const [{ manifestHash }] = shares.versions.of(team.groupId);
+  await bob.call('stop_share', plan());
+  const hold = [{ file_name: 'plan', manifest_hash: manifestHash }];
+  await client.command('report_copies', { group_id: team.groupId, hold, away: [], release: [] });
+  assert.equal(await copies(), [1, 1]);
+
+  await compareRecord();
+  safety.equal(await copies(), [0, 1]);
+});
+
 test('a deleted copy is not released until every folder is reconciled', async () => {
   await bobHasBoth();
   const reconciled = mock.method(shares.folders, 'isReconciled', () => false);
