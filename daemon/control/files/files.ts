@@ -9,9 +9,11 @@ import { HISTORY_LATEST_EVENTS, listedFile } from '../../../codec/tracker/file-r
 import { type Columns, packColumns, type Row } from '../../../codec/wire/columns.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
 import { uploadFile } from '../../folder/service/upload.ts';
 import { columnsIn } from '../../network/trackers/listing.ts';
 import { stopAndReadmit } from '../../transfers/shares/record-comparison.ts';
+import { RECORD_MS_MAX } from '../../transfers/shares/registry.ts';
 import { cloneErrorOf } from '../base/clone.ts';
 import { type ControlContext, type ControlHandlers, callOptions, fileRefOf } from '../base/context.ts';
 import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
@@ -71,7 +73,8 @@ export function fileHandlers(context: ControlContext): ControlHandlers<Methods> 
         onProgress,
       } as const;
 
-      const { manifest, newFile, version, ...uploaded } = await uploadFile(folders, uploads, request);
+      const { manifest, newFile, ...uploaded } = await uploadFile(folders, uploads, request);
+      const version = uploaded.version ?? (await listedVersion(client, group_id, uploaded.fileName, manifest.sha1));
       return {
         group_id,
         file_name: uploaded.fileName,
@@ -79,7 +82,7 @@ export function fileHandlers(context: ControlContext): ControlHandlers<Methods> 
         size: manifest.size,
         sha1: hexOf(manifest.sha1),
         piece_count: manifest.pieceCount,
-        version,
+        ...(version !== null && { version }),
         new_file: newFile,
       };
     },
@@ -92,6 +95,18 @@ export function fileHandlers(context: ControlContext): ControlHandlers<Methods> 
       return {};
     },
   };
+}
+
+/** Returns the number of a file's newest version; null if that has other content, or the trackers do not answer. */
+async function listedVersion(
+  client: ControlContext['client'],
+  group_id: string,
+  file_name: string,
+  sha1: Uint8Array,
+): Promise<number | null> {
+  const reading = client.read('locate_file', { group_id, file_name }, { timeoutMs: RECORD_MS_MAX });
+  const file = (await reading.catch(() => null))?.file;
+  return file && sameBytes(file.sha1, sha1) ? (file.version ?? 1) : null;
 }
 
 const UNANSWERED: ErrorCode[] = ['TRACKER_UNREACHABLE', 'NO_QUORUM', 'OUTCOME_UNKNOWN', 'TIMEOUT', 'OVERLOADED'];

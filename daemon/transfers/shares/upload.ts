@@ -52,7 +52,8 @@ export interface UploadResult {
   readonly manifest: Manifest;
   /** False: the group had a file of this name. */
   readonly newFile: boolean;
-  readonly version: number;
+  /** null if only the trackers know it. A new file continues the numbers of a deleted one that had its name. */
+  readonly version: number | null;
 }
 
 /** Cached manifests, up to 400 KB each, for files that get one version after another. */
@@ -199,7 +200,7 @@ export class Uploads {
       return { fileName, manifest, ...(await this.#replace(share, replaces, request)) };
     }
 
-    const version = listed?.version ?? 1;
+    const version = listed && (listed.version ?? 1);
     if (nowKnown && !(sharesOtherContent && isReplacing)) {
       await this.#relocate(nowKnown, share);
       return { fileName: nowKnown.fileName, manifest, newFile: false, version };

@@ -356,6 +356,17 @@ uploading('an upload that waits in the outbox is not sent a second time, and sto
   safety.equal(sent, []);
 });
 
+uploading('the result has the number of the new version, also after a deleted file', async () => {
+  assert.is((await ann.publish('plan', 'first')).version, 1);
+  await bob.download('plan');
+  await ann.call('remove_file', file('plan'));
+  await until(
+    'the share has ended',
+    () => !ann.daemon.context.shares.record({ groupId: team.groupId, fileName: 'plan' }),
+  );
+  safety.is((await ann.publish('again/plan', 'second')).version, 2);
+});
+
 const STOPS: Record<string, () => Promise<unknown>> = {
   'the name is uploaded again': async () => {
     await bob.call('stop_share', file('plan'));

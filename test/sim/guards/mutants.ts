@@ -1469,6 +1469,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: ['daemon/transfers/shares/reports/reporter', 'restored from before a stop_share'],
   },
   {
+    name: 'an upload calls every new file version 1',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: 'listed && (listed.version ?? 1)',
+    replace: 'listed?.version ?? 1',
+    test: [TRANSFERS, 'the result has the number of the new version'],
+  },
+  {
     name: 'a download dates the comparison of an existing file at its own end',
     file: 'daemon/tree-downloads/base/inspect.ts',
     find: '{ ...content, comparedAtMs }',
