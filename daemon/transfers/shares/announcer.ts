@@ -39,13 +39,9 @@ export async function announceShares(deps: AnnouncerDeps, session: StoredSession
   await Promise.all([shares.reports.wait(marks, signal), publishPending(deps, session, signal)]);
 }
 
-/**
- * Has a new session report the copies of earlier versions. A suspension or retirement has removed their record.
- * A withdrawn copy is left out, because its report would end a record that `stop_share` has left.
- */
+/** Has a new session report the copies of earlier versions. A suspension or retirement has removed their record. */
 export function markEarlierCopies({ versions, reports }: Shares): void {
-  const copies = [...new Set(versions.groups())].flatMap((groupId) => versions.of(groupId));
-  reports.mark(copies.filter((copy) => !reports.isWithdrawn(copy)));
+  reports.markUnlessWithdrawn([...new Set(versions.groups())].flatMap((groupId) => versions.of(groupId)));
 }
 
 /** Publishes the new shares that an earlier session could not. */

@@ -307,7 +307,7 @@ export class Shares implements SharePort, OutboxOwner {
   #addBeside(copy: ServableShare): Mark[] {
     return this.#write([copy], () => {
       // It may have overwritten another version on disk.
-      this.reports.mark(this.contentsOf(copy));
+      this.reports.markUnlessWithdrawn(this.contentsOf(copy));
       this.reports.readmit(copy);
       this.versions.add(copy);
       return this.reports.mark([copy]);
@@ -322,7 +322,7 @@ export class Shares implements SharePort, OutboxOwner {
    */
   #put(record: ShareRecord, share: ServableShare): Mark[] {
     const others = this.contentsOf(share).filter(({ manifestHash }) => !sameBytes(manifestHash, share.manifestHash));
-    const marks = this.reports.mark(others);
+    const marks = this.reports.markUnlessWithdrawn(others);
     const same = this.shareOf(share);
     if (same && same.path !== share.path) this.spares.add(same);
     this.versions.keepAsEarlier(share, share);

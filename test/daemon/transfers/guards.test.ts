@@ -367,18 +367,27 @@ uploading('the result has the number of the new version, also after a deleted fi
   safety.is((await ann.publish('again/plan', 'second')).version, 2);
 });
 
+/** Stops Bob's share, but his daemon does not learn which copies the trackers have kept. */
+async function stopWithoutComparison(): Promise<void> {
+  const reading = mock.method(bob.daemon.context.client, 'pages', () => {
+    throw new MtError('TRACKER_UNREACHABLE', 'No response');
+  });
+  await bob.call('stop_share', file('plan')).finally(() => reading.mock.restore());
+}
+
 const STOPS: Record<string, () => Promise<unknown>> = {
-  'the name is uploaded again': async () => {
-    await bob.call('stop_share', file('plan'));
+  'the comparison fails and the name is uploaded again': async () => {
+    await stopWithoutComparison();
     await bob.publish('third/plan', 'third file');
   },
   'the comparison fails and he logs in again': async () => {
-    const reading = mock.method(bob.daemon.context.client, 'pages', () => {
-      throw new MtError('TRACKER_UNREACHABLE', 'No response');
-    });
-    await bob.call('stop_share', file('plan')).finally(() => reading.mock.restore());
+    await stopWithoutComparison();
     await bob.call('logout', {});
     await bob.login();
+  },
+  'the daemon reports that copy again': async () => {
+    await bob.call('stop_share', file('plan'));
+    bob.daemon.context.shares.reports.mark(bobsEarlierCopies());
   },
 };
 for (const [when, stop] of Object.entries(STOPS)) {

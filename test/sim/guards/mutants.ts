@@ -1455,10 +1455,10 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'stop_share leaves the copy of a deleted file'],
   },
   {
-    name: 'a login releases the copies that stop_share has left',
-    file: 'daemon/transfers/shares/announcer.ts',
-    find: '!reports.isWithdrawn(copy)',
-    replace: 'copy',
+    name: 'a login or an upload releases the copies that stop_share has left',
+    file: 'daemon/transfers/shares/reports/reporter.ts',
+    find: '(content) => !this.isWithdrawn(content)',
+    replace: '() => true',
     test: [TRANSFERS, 'stop_share leaves the copy of a deleted file'],
   },
   {
@@ -1769,7 +1769,7 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'an overwritten version still counts as a copy',
     file: 'daemon/transfers/shares/registry.ts',
-    find: 'this.reports.mark(others)',
+    find: 'this.reports.markUnlessWithdrawn(others)',
     replace: '[]',
     test: [TRANSFERS, 'overwrites is no longer counted'],
   },

@@ -51,6 +51,11 @@ export class CopyReporter {
     return marks;
   }
 
+  /** As `mark`, without the withdrawn copies. Their report would end a record that `stop_share` has left. */
+  markUnlessWithdrawn(contents: readonly NamedContent[]): Mark[] {
+    return this.mark(contents.filter((content) => !this.isWithdrawn(content)));
+  }
+
   /** Marks a copy whose row is ending, if its record may depend on that row. */
   markIfTracked(content: NamedContent): void {
     if (this.#markOf(content)) this.#marks.save(this.#setDue([content]));
